@@ -31,6 +31,7 @@ func listReleases(q *request) error {
 		out.OwnCode = b.HasOwnCode()
 		out.SomeLackCode = slices.ContainsFunc(b.WorkerNodes(), func(n fsm.WorkerNode) bool { return n.NeedsRelease })
 		out.NoFallback = b.NoFallback(rules)
+		out.NoCanary = b.WhyNoCanary()
 		for _, r := range rs.List() {
 			out.Releases = append(out.Releases, describeRelease(&r))
 		}

@@ -139,11 +139,15 @@ func (p *printer) printErrorGroup(g *api.ErrorGroup) {
 	if g.Mixed {
 		count += "; of various causes"
 	}
-	p.printFields([][2]any{
+	fields := [][2]any{
 		{"error", caughtMark(g) + g.Latest.Message}, {"bot", g.Latest.Bot}, {"handler", orDash(g.Latest.Handler)},
 		{"place", orDash(g.Place)}, {"count", count}, {"first", at(g.FirstMS) + broughtBy(g)},
 		{"last", at(g.Latest.AtMS) + " on " + placeOf(&g.Latest)},
-	})
+	}
+	if text := usersByRelease(g); text != "" {
+		fields = append(fields, [2]any{"releases", text})
+	}
+	p.printFields(fields)
 	for _, text := range []string{g.Latest.Error, g.Latest.Stack} {
 		if text != "" {
 			p.printf("\n  %s\n", strings.ReplaceAll(visibleLines(strings.TrimSpace(text)), "\n", "\n  "))
@@ -156,6 +160,18 @@ func (p *printer) printErrorGroup(g *api.ErrorGroup) {
 	if g.Latest.Pos != 0 {
 		p.printf("\n`botnode why %d` tells the story of its latest event\n", g.Latest.Pos)
 	}
+}
+
+// usersByRelease says how many users have met an error in each release. It returns "" if nothing was deployed.
+func usersByRelease(g *api.ErrorGroup) string {
+	if len(g.ByRelease) == 0 || g.ByRelease[0].Release == 0 {
+		return ""
+	}
+	var counts []string
+	for _, in := range g.ByRelease {
+		counts = append(counts, fmt.Sprintf("%s in release %d", plural.Of(in.Users, "user"), in.Release))
+	}
+	return strings.Join(counts, ", ")
 }
 
 func broughtBy(g *api.ErrorGroup) string {

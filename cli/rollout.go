@@ -181,8 +181,13 @@ func (r *rollout) follow(ctx context.Context, watch time.Duration) (any, error) 
 
 func (r *rollout) awaitStart(ctx context.Context) error {
 	told := ""
+	hasToldOfCanary := false
 	usersWait := r.before.Worker.Where != "" || r.before.Current != 0 // before a first deploy, no users are waiting
 	err := r.until(ctx, func() bool {
+		if why := r.list.NoCanary; why != "" && !hasToldOfCanary {
+			hasToldOfCanary = true
+			r.printf("this deploy has no canary, and reaches all parts at once, because %s\n", visible(why))
+		}
 		if r.awaitsResume() {
 			return true
 		}

@@ -13,7 +13,7 @@ type Ack struct {
 	CaughtUp bool
 	// Last means that a draining copy runs no event after Read. The copy's drain limit is lowered to Read.
 	Last bool
-	// Runs are the copy's totals since its start. Only the copy of a part reports them.
+	// Runs are the copy's totals since its start. Only nodes of an earlier version report them, for a part.
 	Runs Runs
 	// Awaited is reported by a worker's copy, from RulesInterruptions on.
 	Awaited AwaitedAnswers

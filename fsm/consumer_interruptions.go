@@ -67,6 +67,14 @@ func (b *Bot) AwaitsFirstAnswerElsewhere(pos uint64, self NodeRef) bool {
 	})
 }
 
+// ActiveCopyOwesAnswer reports whether the user of the interaction at a position waits for an active copy's answer.
+func (b *Bot) ActiveCopyOwesAnswer(pos uint64) bool {
+	isAwaited := func(in AwaitedAnswer) bool { return in.Pos == pos }
+	return b.AnyWorkerCopy(func(cp *Copy) bool {
+		return cp.State == CopyActive && slices.ContainsFunc(cp.Awaited().Interactions, isAwaited)
+	})
+}
+
 // Loss has the events that a copy may have been running when it was removed without a last report. It stays in the
 // state until a node has added those events to the list of errors: see ReportErrors.
 type Loss struct {

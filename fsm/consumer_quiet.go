@@ -74,6 +74,8 @@ type ReportUse struct {
 	ID, Version uint64
 	For         string
 	Until       int64
+	// Left is, at the end of a wait, how much of its limit is unused. It is set only from RulesSharedWait on.
+	Left WaitLimit
 }
 
 // Kind implements Command.
@@ -85,6 +87,7 @@ func (c *ReportUse) encode(w *writer) {
 	w.uint(c.Version)
 	w.string(c.For)
 	w.int(c.Until)
+	c.Left.encodeLast(w)
 }
 
 func (c *ReportUse) decode(r *reader) {
@@ -93,16 +96,20 @@ func (c *ReportUse) decode(r *reader) {
 	c.Version = r.uint()
 	c.For = r.string()
 	c.Until = r.int()
+	c.Left.decodeLast(r)
 }
 
 func (c *ReportUse) apply(s *State) Result {
-	return c.change(s, func(_ *Bot, consumer *Consumer) Result {
+	return c.change(s, func(b *Bot, consumer *Consumer) Result {
 		wait := &consumer.Quiet
 		if !consumer.WaitsForQuiet() || wait.Copy != c.ID || wait.Version != c.Version {
 			return noCopy
 		}
 		if c.For == "" {
 			*wait = QuietWait{}
+			if consumer.IsSupervised() && s.hasRules(RulesSharedWait) {
+				b.mainConsumer().Rollout.wait = c.Left
+			}
 			return Result{}
 		}
 		wait.For = shorten(c.For)

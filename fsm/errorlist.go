@@ -39,6 +39,8 @@ type ErrorGroup struct {
 	Guilds, Users Distinct
 	Events        []FailedEvent // the newest comes last
 	Alerted       bool
+	// ByRelease is set for an error that a worker's listener has thrown or logged. The latest release comes last.
+	ByRelease []ReleaseUsers
 }
 
 // FailedEvent is the record of an event at which an error occurred. The state doesn't look into Record.
@@ -105,6 +107,7 @@ func (g *ErrorGroup) addEarlier(old *ErrorGroup) {
 	g.Alerted = old.Alerted
 	g.Guilds = old.Guilds.With(g.Guilds)
 	g.Users = old.Users.With(g.Users)
+	g.ByRelease = addReleaseUsers(old.ByRelease, g.ByRelease)
 	g.Events = slices.Concat(old.Events, g.Events)
 	nodes := slices.DeleteFunc(slices.Clone(old.Nodes), func(id string) bool { return slices.Contains(g.Nodes, id) })
 	nodes = append(nodes, g.Nodes...)
@@ -130,6 +133,7 @@ func (l ErrorList) without(s Subject) ErrorList {
 		g.Text = ""
 		g.Guilds = g.Guilds.without(s.Guild)
 		g.Users = g.Users.without(s.User)
+		g.changeReleaseUsers(func(users Distinct) Distinct { return users.without(s.User) })
 		g.Events = slices.DeleteFunc(slices.Clone(g.Events), func(e FailedEvent) bool {
 			ofUser := s.User != 0 && e.User == s.User
 			ofGuild := s.Guild != 0 && e.Guild == s.Guild
@@ -146,6 +150,7 @@ func (l ErrorList) Anonymous() ErrorList {
 		g.Events = nil
 		g.Guilds = Distinct{}
 		g.Users = Distinct{}
+		g.changeReleaseUsers(func(Distinct) Distinct { return Distinct{} })
 		return true
 	})
 }

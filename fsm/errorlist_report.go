@@ -45,9 +45,10 @@ func (c *ReportErrors) encode(w *writer) {
 	w.uint(c.Erased)
 	c.Groups.encode(w)
 	w.strings(c.Alerted)
-	if c.Loss != 0 { // any other report has the bytes that nodes of older rules can read
+	if c.Loss != 0 || c.Groups.hasReleaseUsers() { // any other report has the bytes that nodes of older rules can read
 		w.uint(c.Loss)
 	}
+	c.Groups.encodeReleaseUsers(w)
 }
 
 func (c *ReportErrors) decode(r *reader) {
@@ -60,7 +61,8 @@ func (c *ReportErrors) decode(r *reader) {
 		return
 	}
 	c.Loss = r.uint()
-	if c.Loss == 0 {
+	c.Groups.decodeReleaseUsers(r)
+	if c.Loss == 0 && !c.Groups.hasReleaseUsers() {
 		r.fail("a report of errors names an empty loss")
 	}
 }
@@ -69,6 +71,9 @@ func (c *ReportErrors) apply(s *State) Result {
 	b := s.bots[c.Bot]
 	if b == nil {
 		return noBot
+	}
+	if c.Groups.hasReleaseUsers() && !s.hasRules(RulesCanaryEvidence) {
+		return needsRules(RulesCanaryEvidence)
 	}
 	e := &b.errors
 	if slices.Contains(e.reports, c.ID) {

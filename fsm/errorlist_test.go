@@ -97,3 +97,39 @@ func TestAnErrorsTextExpiresWithIt(t *testing.T) {
 		}
 	}
 }
+
+func TestErrorsCountUsersByRelease(t *testing.T) {
+	b := newErasing(t)
+	report := func(release uint64, user discord.Snowflake) *ReportErrors {
+		g := errorAt("site", "quote", user, b.now)
+		g.ByRelease = []ReleaseUsers{{release, g.Users}}
+		return &ReportErrors{Bot: testBot, ID: release<<32 + uint64(user), Groups: ErrorList{g}}
+	}
+	want := func(release uint64, users int, hasOccurred bool) {
+		t.Helper()
+		if got, has := b.bot().Errors()[0].UsersIn(release); got != users || has != hasOccurred {
+			t.Errorf("release %d: %d users, has occurred: %t", release, got, has)
+		}
+	}
+	b.must(report(1, ann), report(2, ann), report(2, bob))
+	b.throughSnapshot()
+	want(1, 1, true)
+	want(2, 2, true)
+	want(3, 0, false)
+	b.must(&Erase{N: 1, Subject: Subject{User: ann}})
+	b.sweep()
+	b.must(report(3, ann)) // it was on its way
+	want(1, 0, true)
+	want(2, 1, true)
+	want(3, 0, true)
+	for release := range uint64(MaxReleases - 2) {
+		b.must(report(4+release, bob))
+	}
+	want(1, 0, false)
+	want(2, 1, true)
+
+	held := setup(t)
+	held.must(&Rules{N: RulesCanaryEvidence - 1})
+	held.wantCode(Refused, report(1, ann))
+	held.must(&ReportErrors{Bot: testBot, ID: 1, Groups: report(1, ann).Groups.WithoutReleaseUsers()})
+}

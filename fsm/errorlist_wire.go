@@ -90,6 +90,7 @@ func (e *botErrors) digest() (sum Digest) {
 	for _, g := range e.list {
 		w.b = w.b[:0]
 		g.encode(&w)
+		ErrorList{g}.encodeReleaseUsers(&w)
 		sum.add(w.hash())
 	}
 	return sum
@@ -105,6 +106,7 @@ func (e *botErrors) write(to *sectionWriter, bot string) {
 		w.string(bot)
 		e.encodeReports(w)
 		e.list.encode(w)
+		e.list.encodeReleaseUsers(w)
 	})
 	to.end()
 }
@@ -119,6 +121,8 @@ func (s *State) loadErrors(r *reader) error {
 	for range r.count(1) {
 		b.errors.reports = append(b.errors.reports, r.uint())
 	}
-	b.errors.set(decodeErrorList(r))
+	list := decodeErrorList(r)
+	list.decodeReleaseUsers(r)
+	b.errors.set(list)
 	return nil
 }

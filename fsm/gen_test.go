@@ -111,6 +111,9 @@ func (g *gen) rare(s *State) Command {
 	case 27:
 		g.requests++
 		failed := errorAt("site", fmt.Sprint(g.n("cause", 0, 7)), ann, int64(g.n("at", 0, 3))*1000)
+		if release := g.n("release", 0, 2); release > 0 {
+			failed.ByRelease = []ReleaseUsers{{uint64(release), failed.Users}}
+		}
 		return &ReportErrors{Bot: bot, ID: g.requests, Erased: g.near(s.LastErasure()), Groups: ErrorList{failed}}
 	case 26:
 		return &ExpireEvents{Bot: bot, Before: int64(g.n("before", 0, 3)) * 1000}
@@ -470,7 +473,7 @@ func (g *gen) consumer(b *Bot) Command {
 			&EndLingering{ConsumerRef: ref, ID: cp.ID},
 			&JudgeCanary{ConsumerRef: ref, ID: cp.ID, Failure: "failure"[:cp.ID%2]},
 			&ReportUse{ConsumerRef: ref, ID: cp.ID, Version: c.Version, For: "a menu", Until: 9},
-			&ReportUse{ConsumerRef: ref, ID: cp.ID, Version: c.Version},
+			&ReportUse{ConsumerRef: ref, ID: cp.ID, Version: c.Version, Left: 9},
 			&ReportFindings{ConsumerRef: ref, ID: cp.ID, Findings: Findings{StateFile: "/a", Job: "runs a timer"}},
 			&StopWorker{Bot: ref.Bot, Rev: c.Stop.Rev, StopOptions: StopOptions{Notice: "a", DropsEvents: cp.ID%2 == 0}},
 			&ResumeWorker{Bot: ref.Bot, Rev: c.Stop.Rev},

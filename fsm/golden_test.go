@@ -224,6 +224,8 @@ func TestGoldenAdditions(t *testing.T) {
 		&Offer{ConsumerRef: theWorker, Copy: Copy{ID: 7, Node: joe}, Shards: ShardList{4, []int{2, 3}}, Parent: 300},
 		&UpdateCopy{ConsumerRef: theWorker, ID: 7, State: CopyReady, IsManager: true},
 		&Ack{ConsumerRef: theWorker, ID: 7, Runs: Runs{Ended: 300, Failed: 2}},
+		&ReportUse{ConsumerRef: theWorker, ID: 7, Version: 2, Until: 9, Left: 300},
+		&ReportErrors{Bot: testBot, Groups: ErrorList{{ID: "a"}, {ByRelease: []ReleaseUsers{{300, DistinctOf(7)}}}}},
 	} {
 		b := Encode(300, cmd)
 		if _, back, err := Decode(b); err != nil || !reflect.DeepEqual(cmd, back) {

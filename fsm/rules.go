@@ -114,6 +114,12 @@ const RulesParts = 9
 // users of interrupted interactions told.
 const RulesInterruptions = 10
 
+// RulesCanaryEvidence are the first rules under which the list of errors counts users by release.
+const RulesCanaryEvidence = 10
+
+// RulesSharedWait are the first rules under which the parts of a worker share one limit for their quiet moments.
+const RulesSharedWait = 10
+
 // Effects that later rules added to existing commands.
 const (
 	rulesInteractions = 2 // Events note the tokens of interactions
@@ -159,7 +165,9 @@ const (
 	rulesLargeBacklog = 9 // five minutes of events may wait for a consumer, and guilds that arrive count for little
 	rulesPutOnTrial   = 9 // a put of files doesn't end the trial of a release that has crashed
 
-	rulesFullDisk = 10 // a worker avoids the nodes whose disks are full
+	rulesFullDisk      = 10 // a worker avoids the nodes whose disks are full
+	rulesLastingCanary = 10 // a canary outlasts a stop of the worker
+	rulesQuickRollback = 10 // a rollback switches all parts at once
 )
 
 // OldestHeldRules are the oldest rules at which an operator can keep a cluster with --hold-rules. Under these rules and

@@ -70,7 +70,8 @@ type WorkerPart struct {
 	trialCrashes uint64
 	// arrival orders the parts by when they last came to another supervisor. It is highest for the latest.
 	arrival uint64
-	// Runs are those of all copies. EarlierRuns are those of the last copy that was no canary.
+	// Runs are those of all copies. EarlierRuns are those of the last copy that was no canary. Only nodes of an earlier
+	// version report and read them.
 	Runs, EarlierRuns Runs
 }
 

@@ -3,8 +3,7 @@ package fsm
 import "slices"
 
 // A restart or a deploy of a worker whose parts supervisors start is rolling: the parts get their turns one after the
-// other, and a manager gets its turn last. The first part that runs a new release is the canary. No other part follows
-// until the canary's node has judged the release.
+// other, and a manager gets its turn last.
 
 // Turn is what a part or a manager has last been switched to.
 type Turn struct {
@@ -18,7 +17,7 @@ type Turn struct {
 type Rollout struct {
 	// Canary is the name of the part that tries the current release, or "".
 	Canary string
-	// wait is how long each part's restart may wait for a quiet moment.
+	// wait is how long the parts that are yet to get their turns may wait for quiet moments, in all.
 	wait WaitLimit
 }
 
@@ -125,18 +124,22 @@ func (x reconciler) roll() {
 func (x reconciler) switchThoseThatCannotWait() {
 	rs := &x.b.Releases
 	current, _ := rs.Get(rs.Current)
-	noneRuns := !x.b.AnyWorkerCopy(hasBeenStarted)
+	// A release that is in its canary hasn't earned the other parts by a stop, or by the end of all processes.
+	canaryGoesOn := x.Rollout.Canary != "" && x.s.hasRules(rulesLastingCanary)
+	noneRuns := !x.b.AnyWorkerCopy(hasBeenStarted) && !canaryGoesOn
+	isStoppedByOperator := x.Stop.InForce && !canaryGoesOn
 	for _, c := range x.b.rollingOrder() {
 		if !x.isBehind(c) {
 			continue
 		}
 		changesCode := c.Turn.Release != rs.Current
 		isStopped := c.find(hasBeenStarted) == nil
-		codeMustNotMix := x.Stop.InForce || current.Migration.IsDue() || x.b.HasReplicatedPaths()
+		codeMustNotMix := isStoppedByOperator || current.Migration.IsDue() || x.b.HasReplicatedPaths()
 		// The nodes keep only the current and the previous release installed.
 		codeIsGone := rs.hasFailed(c.Turn.Release) || (isStopped && c.Turn.Release != rs.Previous)
+		goesBack := c.Turn.Release > rs.Current && x.s.hasRules(rulesQuickRollback)
 		keepsCrashing := x.b.awaitsRelease(c) && c.trialCrashes >= 2 // the deploy may be its cure
-		oldCodeMustEnd := changesCode && (codeMustNotMix || codeIsGone)
+		oldCodeMustEnd := changesCode && (codeMustNotMix || codeIsGone || goesBack)
 		onlyNeedsAStart := !changesCode && isStopped
 		switch {
 		case changesCode && codeMustNotMix && c.Source == FromManager:
@@ -173,61 +176,4 @@ func (b *Bot) keepTurns() {
 		}
 	}
 	b.resumeCanary()
-}
-
-// resumeCanary handles a rollback to a release that is on trial, and hasn't reached all parts. A part that comes back
-// from the failed release is the canary, since the deploy of that release may have cut the first canary's time short.
-func (b *Bot) resumeCanary() {
-	rs := &b.Releases
-	members := b.rollingOrder()
-	isOlder := func(c *Consumer) bool { return c.IsPart() && c.Turn.Release < rs.Current }
-	comesBack := func(c *Consumer) bool { return c.IsPart() && rs.hasFailed(c.Turn.Release) }
-	first := slices.IndexFunc(members, comesBack)
-	if rs.OnTrial(rs.Current) && first >= 0 && slices.ContainsFunc(members, isOlder) {
-		b.mainConsumer().Rollout.Canary = members[first].Name
-	}
-}
-
-// IsCanary reports whether a copy of a part is the first that runs the current release, and has yet to be judged.
-func (b *Bot) IsCanary(part *Consumer, cp *Copy) bool {
-	return part.IsPart() && b.mainConsumer().Rollout.Canary == part.Name && cp.Release == b.Releases.Current
-}
-
-// JudgeCanary ends the time in which only one part runs a new release.
-//
-// Guard: the copy is active, and is the canary.
-type JudgeCanary struct {
-	ConsumerRef
-	ID uint64
-	// Failure says why the release is to be rolled back, and is "" if the other parts may follow.
-	Failure string
-}
-
-// Kind implements Command.
-func (*JudgeCanary) Kind() Kind { return KindJudgeCanary }
-
-func (c *JudgeCanary) encode(w *writer) {
-	c.ConsumerRef.encode(w)
-	w.uint(c.ID)
-	w.string(c.Failure)
-}
-
-func (c *JudgeCanary) decode(r *reader) {
-	c.ConsumerRef.decode(r)
-	c.ID = r.uint()
-	c.Failure = r.string()
-}
-
-func (c *JudgeCanary) apply(s *State) Result {
-	return c.change(s, func(b *Bot, part *Consumer) Result {
-		cp, _ := part.Active()
-		if cp.ID != c.ID || !b.IsCanary(part, &cp) {
-			return noCopy
-		}
-		b.mainConsumer().Rollout.Canary = ""
-		if c.Failure != "" && b.whyNoFallback(s.Rules) == "" {
-			b.rollBack(ReleaseCanaryFailed, part.placeOf(&cp)+": "+c.Failure)
-		}
-		return Result{}
-	})
 }

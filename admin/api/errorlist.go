@@ -44,6 +44,15 @@ type ErrorGroup struct {
 	Users  int `json:"users"`
 	// Interrupted has the newest events that the group's crashes or restarts have interrupted, the latest first.
 	Interrupted []InterruptedEvent `json:"interrupted,omitempty"`
+	// ByRelease is set for an error that a worker's listener has thrown or logged. It has the last ten releases in
+	// which the error has occurred, the newest first. A canary is judged by it.
+	ByRelease []ReleaseUsers `json:"by_release,omitempty"`
+}
+
+// ReleaseUsers counts the users who have met an error in one release. Release 0 is the code in the nodes' own folders.
+type ReleaseUsers struct {
+	Release uint64 `json:"release"`
+	Users   int    `json:"users"`
 }
 
 // InterruptedEvent is an event that was running, or may have been, when a worker's process ended. It doesn't run again.

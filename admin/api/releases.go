@@ -51,9 +51,11 @@ type ReleaseList struct {
 	// SomeLackCode is set if a node that has the bot's command has no program in its own folder.
 	SomeLackCode bool `json:"some_lack_code,omitempty"`
 	// NoFallback says why a release on trial wouldn't be rolled back if it kept crashing, or is "".
-	NoFallback string    `json:"no_fallback,omitempty"`
-	Worker     Serving   `json:"worker"`
-	Releases   []Release `json:"releases"` // the oldest first
+	NoFallback string `json:"no_fallback,omitempty"`
+	// NoCanary says why the release that is being deployed reaches all parts of a spread bot at once, or is "".
+	NoCanary string    `json:"no_canary,omitempty"`
+	Worker   Serving   `json:"worker"`
+	Releases []Release `json:"releases"` // the oldest first
 	// Installs has the progress of the release that ReleaseClient.Progress asked for, on each living node that has the
 	// worker's command.
 	Installs []NodeInstall `json:"installs,omitempty"`

@@ -149,10 +149,11 @@ func (c *Collector) propose(ctx context.Context, report *fsm.ReportErrors) (fsm.
 // take turns the pending errors into reports. Under rules that are too old for reports, the errors stay pending, and
 // serve as this node's own list.
 func (c *Collector) take() {
-	var erased uint64
+	var erased, rules uint64
 	var allowed bool
 	c.State.View(func(s *fsm.State) {
 		erased = s.ErasedBy(c.Node)
+		rules = s.Rules
 		allowed = s.Allows(fsm.KindReportErrors)
 	})
 	before := erased
@@ -166,6 +167,9 @@ func (c *Collector) take() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for bot, list := range c.pending {
+		if rules < fsm.RulesCanaryEvidence {
+			list = list.WithoutReleaseUsers()
+		}
 		c.unsent = append(c.unsent, &fsm.ReportErrors{Bot: bot, ID: rand.Uint64(), Erased: before, Groups: list})
 	}
 	c.pending = nil

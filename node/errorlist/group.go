@@ -12,6 +12,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/errpattern"
 	"github.com/botnode/botnode/internal/stack"
@@ -35,6 +36,8 @@ type failure struct {
 	text  string
 	cause string // what distinguishes it from other errors at the same place in the code
 	stack stack.Stack
+	// isOfListener means that a worker's listener has thrown or logged the error, and that its code may be the cause.
+	isOfListener bool
 }
 
 // failuresOf returns what went wrong in a run: the run's own error, those that its listeners have caught, and a request
@@ -66,6 +69,7 @@ func failuresOf(r *story.Run) (all []failure) {
 	if q := quotedRefusal(r.Err, r); failed && q != nil {
 		f := refusal(q, r)
 		f.text = r.Err
+		f.isOfListener = ofWorker(r) && !cameTooLate(q)
 		if f.stack == nil {
 			f.stack = r.Stack
 		}
@@ -119,6 +123,9 @@ func expected(q *story.Request) bool {
 	return missing || q.Code == codeAcknowledged
 }
 
+// cameTooLate reports whether Discord has refused an answer because of its age, which any restart may cause.
+func cameTooLate(q *story.Request) bool { return q.Code == rest.CodeUnknownInteraction }
+
 // index matches a list's index in the path of a field.
 var index = regexp.MustCompile(`\b\d+\b`)
 
@@ -149,6 +156,7 @@ func thrown(r *story.Run) failure {
 		return f
 	}
 	f.title = classOf(r.Err)
+	f.isOfListener = true
 	if r.End == story.TimedOut {
 		f.title = "A listener took longer than --worker-event-timeout"
 	}
@@ -165,9 +173,10 @@ func classOf(text string) string {
 
 // caught describes an error that a listener has printed or logged in a run.
 func caught(c story.CaughtError, r *story.Run) failure {
-	f := failure{title: classOf(c.Text), cause: causeOf(c.Text)}
+	f := failure{title: classOf(c.Text), cause: causeOf(c.Text), isOfListener: true}
 	if q := quotedRefusal(c.Text, r); q != nil {
 		f = refusal(q, r)
+		f.isOfListener = !cameTooLate(q)
 	}
 	f.kind = api.ErrorCaught
 	f.text = c.Text
@@ -232,12 +241,16 @@ func (f *failure) group(e *story.Event, r *story.Run) fsm.ErrorGroup {
 		site = hash(id)
 	}
 	at := r.Began.Add(r.Took).UnixMilli()
-	return fsm.ErrorGroup{
+	g := fsm.ErrorGroup{
 		ID: id, Site: site, Kind: f.kind, Title: cut(f.title, maxName), Handler: cut(handler, maxName),
 		Place: cut(own.Place(), maxName), Stack: cut(f.stack.String(), maxStack), Text: cut(f.text, maxText),
 		Count: 1, First: at, Last: at, Release: r.Release, Commit: r.Commit,
 		Guilds: fsm.DistinctOf(e.Guild), Users: fsm.DistinctOf(e.User),
 	}
+	if f.isOfListener {
+		g.ByRelease = []fsm.ReleaseUsers{{Release: r.Release, Users: g.Users}}
+	}
+	return g
 }
 
 func hash(parts ...string) string {

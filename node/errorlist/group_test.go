@@ -119,3 +119,33 @@ func BenchmarkFlood(b *testing.B) {
 		c.Record(&r)
 	}
 }
+
+func TestWhichErrorsCountAgainstARelease(t *testing.T) {
+	refused := func(text string, code int) story.Run {
+		run := threw(text, "bot.js", 1)
+		run.Requests = []story.Request{{Method: "POST", Route: "/users", Status: 400, Code: code}}
+		if text == "" {
+			run.End = story.Done
+		}
+		return run
+	}
+	caught := refused("", 0)
+	caught.Requests = nil
+	caught.Caught = []story.CaughtError{{Text: "KeyError: a"}}
+	for name, c := range map[string]struct {
+		run    story.Run
+		counts bool
+	}{
+		"thrown":                     {threw("TypeError: a", "bot.js", 1), true},
+		"logged":                     {caught, true},
+		"a refusal that is thrown":   {refused("DiscordAPIError[50035]", 50035), true},
+		"a refusal that is handled":  {refused("", 50035), false},
+		"an answer that is too late": {refused("DiscordAPIError[10062]", 10062), false},
+		"a Go handler's":             {story.Run{Handler: "ping", End: story.Failed, Err: "no"}, false},
+	} {
+		c.run.Release = 4
+		if _, counts := collect(c.run)[0].UsersIn(4); counts != c.counts {
+			t.Errorf("%s: %t", name, counts)
+		}
+	}
+}

@@ -71,8 +71,16 @@ func describe(bot string, g *fsm.ErrorGroup, generation uint64) api.ErrorGroup {
 		ID: g.ID, Cause: causeOf(g.Text), Count: int(g.Count), Nodes: slices.Sorted(slices.Values(g.Nodes)),
 		Latest: latest, Kind: g.Kind, Place: g.Place, Mixed: g.ID == g.Site, FirstMS: g.First,
 		Release: g.Release, Commit: g.Commit, Version: g.Version, Guilds: g.Guilds.Count(), Users: g.Users.Count(),
-		Interrupted: interruptedIn(g, generation),
+		Interrupted: interruptedIn(g, generation), ByRelease: usersByRelease(g),
 	}
+}
+
+func usersByRelease(g *fsm.ErrorGroup) (counts []api.ReleaseUsers) {
+	for _, in := range g.ByRelease {
+		counts = append(counts, api.ReleaseUsers{Release: in.Release, Users: in.Users.Count()})
+	}
+	slices.SortFunc(counts, func(a, b api.ReleaseUsers) int { return cmp.Compare(b.Release, a.Release) })
+	return counts
 }
 
 func id(s discord.Snowflake) string {

@@ -46,6 +46,27 @@ func uptimeGuards() []guard {
 			test: "TestWorkerThatFailsElsewhereReturnsToAFullDisk",
 		},
 		{
+			name: "uptime/old-error", protects: "An error that the old release has had rolls no canary back.",
+			file: "worker/protocol/canary.go",
+			cut:  "return hasOccurred && ",
+			with: "return false && hasOccurred && ",
+			test: "TestVerdictOfACanary",
+		},
+		{
+			name: "uptime/old-silence", protects: "A command that the old release doesn't answer rolls no canary back.",
+			file: "worker/protocol/canary_answers.go",
+			cut:  " || list.lateCommands[cmd.hash]",
+			with: "",
+			test: "TestVerdictOfACanary",
+		},
+		{
+			name: "uptime/lasting-canary", protects: "A stop doesn't give an untried release to all parts.",
+			file: "fsm/workerparts_rollout.go",
+			cut:  "x.s.hasRules(rulesLastingCanary)",
+			with: "false",
+			test: "TestACanaryOutlastsTheEndOfAllParts",
+		},
+		{
 			name: "uptime/route-ban", protects: "Cloudflare's ban of one route stops no other.",
 			file: "discord/rest/bans.go",
 			cut:  "if len(b.inARow) >= routesOfAddressBan {",

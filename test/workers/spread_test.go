@@ -4,7 +4,6 @@ package workers
 
 import (
 	"cmp"
-	"flag"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,8 +16,6 @@ import (
 	"github.com/botnode/botnode/internal/testkit/netlab"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
-
-var canaryTime = flag.Duration("canary", 3*time.Second, "--worker-canary of the tests that deploy bad releases")
 
 // spreadBot is a deployed bot whose parts run on three nodes.
 type spreadBot struct {
@@ -332,31 +329,4 @@ func TestSpreadBotGetsAnotherShard(t *testing.T) {
 			messages.finish()
 		})
 	}
-}
-
-// TestCanary deploys a release that fails in one command of three, and then a good one, as often as -times says.
-func TestCanary(t *testing.T) {
-	total, perSecond := 12, 10
-	if testing.Short() {
-		total, perSecond = 2, 40
-	}
-	b := newSpreadBot(t, []string{"node", "shards.js"}, "manager", total, total,
-		fmt.Sprint("--worker-canary=", *canaryTime))
-	messages := b.messages()
-	b.commands(perSecond, "work")
-	var rollbacks []time.Duration
-	for round := range *times {
-		bad := fmt.Sprint([]string{"throws-", "catches-"}[round%2], round)
-		before, began := len(b.calls.read()), time.Now()
-		b.fails(bad, exitCrashed, "failed in its first part", "--now")
-		rollbacks = append(rollbacks, time.Since(began).Round(time.Second))
-		lastShard := fmt.Sprint(total - 1)
-		if restarted := b.restartedSince(before, true); !slices.Equal(restarted, []string{lastShard, lastShard}) {
-			t.Errorf("%s: the processes of shards %v were restarted", bad, restarted)
-		}
-		b.deploy(fmt.Sprint("good-", round), "--now")
-	}
-	t.Logf("FIGURE %d bad releases were rolled back after %v, at most %v; as many good ones were not",
-		*times, median(rollbacks), slices.Max(rollbacks))
-	messages.finish()
 }

@@ -4,10 +4,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/bundle"
 	"github.com/botnode/botnode/internal/errpattern"
 	"github.com/botnode/botnode/internal/stack"
 	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/shard"
 	"github.com/botnode/botnode/worker/link"
 	"github.com/botnode/botnode/worker/protocol"
 )
@@ -43,6 +45,14 @@ func (r *runs) addToErrorList(e story.Event, run story.Run) {
 	run.Began = time.Now()
 	run.Took = 0
 	r.errors.Record(&story.Record{Event: e, Runs: []story.Run{run}})
+}
+
+// listUnanswered adds a command that has made a canary fail to the list of errors.
+func (r *runs) listUnanswered(e *fsm.Entry) {
+	if r != nil {
+		failed := story.Run{End: story.Failed, Err: "Unanswered: the canary has given the command no answer"}
+		r.addToErrorList(shard.StoryEvent(e, r.generation), failed)
+	}
 }
 
 // noteMessage takes any message of the copy's add-on or supervisor, and notes what it says about errors and exits.

@@ -124,6 +124,8 @@ func (h *Host) carryOut(action protocol.Action) {
 		h.copies[a.Copy].noteSlowStart(a.Why)
 	case protocol.Skipped:
 		h.copies[a.Copy].runs.recordTooOld(a.Entry, a.WorkerDown)
+	case protocol.Unanswered:
+		h.copies[a.Copy].runs.listUnanswered(a.Entry)
 	case protocol.Began:
 		h.copies[a.Copy].runs.begin(a.Entry, a.Deaths)
 	case protocol.Finished:

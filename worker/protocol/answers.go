@@ -25,6 +25,7 @@ func (c *WorkerCopy) beginInteraction(v *view, e *Event) {
 	in.runEndedAt = 0
 	in.runWaitsForUser = false
 	in.runHasThrown = false
+	c.canary.noteInteraction(e)
 	if v.state.Rules >= fsm.RulesInterruptions && in.Kind != origin.Autocomplete {
 		c.awaited.add(in)
 		c.watchForDeadMenu(v, in)

@@ -2,85 +2,111 @@ package protocol
 
 import (
 	"fmt"
-	"math"
+	"slices"
+	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errpattern"
 )
 
-// The first part that runs a new release is the canary. Its copy compares how often its listeners fail with how often
-// they did in the part's previous copy, and with how often those of the other parts fail meanwhile. Only if it is
-// clearly worse than both is the release to blame, and not the part's guilds or a service that is down for all.
+// The first part that runs a new release is the canary. Its release fails if several users meet an error, or get no
+// answer to a command (canary_answers.go), and the users of the old release don't. One user of the old release with the
+// same trouble excuses the new one: the cause is then a service that is down for all, or has always been there.
 
-// fewestFailures is the number of failed events below which no release is blamed. A single user who keeps trying a
-// command that has always been broken shouldn't cause a rollback.
-const fewestFailures = 5
+const (
+	// severalUsers is how many different users it takes. One user who keeps trying says little about a release.
+	severalUsers = 3
+	// suspicionTime is how long the other parts get to show the same trouble, and a command gets to be answered.
+	suspicionTime = 10 * time.Second
+)
 
 // canary is what a copy needs to judge its release.
 type canary struct {
-	hasBegun bool
-	beganAt  Time
-	// earlier are the runs of the part's previous copy, and othersAtStart those of the other parts up to beganAt.
-	earlier, othersAtStart fsm.Runs
-	call                   *Call
+	// beganAt is when the copy became the canary, and beganAtWall the same in Unix milliseconds; 0 while it is none.
+	beganAt     Time
+	beganAtWall int64
+	// isWatching is true until the canary's time is up. After that, only its suspicions keep the verdict waiting.
+	isWatching bool
+	// suspectedAt says since when each group of errors has been a suspicion.
+	suspectedAt map[string]Time
+	// commands are the slash commands that have been used, in the order of their first uses.
+	commands []*watchedCommand
+	call     *Call
 }
 
-// noteFailure counts an event in which a listener has thrown or logged an error, once.
-func (c *WorkerCopy) noteFailure(pos uint64) {
-	e := c.events.runningAt(pos)
-	if e != nil && (e.hasFailed || e.refused) {
-		return
-	}
-	if e != nil {
-		e.hasFailed = true
-	} else if pos == 0 || pos == c.reports.lastLateFailure {
-		return
-	}
-	c.reports.lastLateFailure = pos
-	c.reports.runs.Failed++
-	c.reports.progressChanged = true
+// suspicion is something that speaks against a release. The release fails at failsAt, if the suspicion still holds.
+type suspicion struct {
+	evidence string
+	failsAt  Time
+	// unanswered are the uses of a command that the suspicion is about, if any.
+	unanswered []*Event
 }
 
 // checkCanary proposes the verdict on the copy's release, if the copy is the canary and the verdict is due.
 func (c *WorkerCopy) checkCanary(v *view) {
 	j := &c.canary
 	if v.me.State != fsm.CopyActive || !v.bot.IsCanary(v.consumer, &v.me) {
+		*j = canary{}
 		return
 	}
 	if j.call != nil {
 		c.host.committed(j.call)
 		return
 	}
-	var others fsm.Runs
-	v.bot.WorkerConsumers(func(part *fsm.Consumer) {
-		if part.Name != c.Ref.Consumer {
-			others.Ended += part.Runs.Ended
-			others.Failed += part.Runs.Failed
+	if j.beganAtWall == 0 {
+		*j = canary{beganAt: c.now(), beganAtWall: c.host.at.Wall, suspectedAt: map[string]Time{}}
+	}
+	j.isWatching = !c.host.due(j.beganAt+millis(c.settings.CanaryMS)) || c.isBlocked()
+	if !c.supervisor.isFresh(c.host.at) { // the node may not know what the other parts have reported
+		return
+	}
+	suspicions := append(j.suspectErrors(v.bot, c.now()), j.suspectCommands(c.host.interactionsOf(c.Ref.Bot))...)
+	verdict := &fsm.JudgeCanary{ConsumerRef: c.Ref, ID: c.ID}
+	if i := slices.IndexFunc(suspicions, func(s suspicion) bool { return c.host.due(s.failsAt) }); i >= 0 {
+		verdict.Failure = suspicions[i].evidence
+		for _, e := range suspicions[i].unanswered {
+			c.host.emit(Unanswered{Copy: c.ID, Entry: e.Entry})
 		}
+	} else if j.isWatching || len(suspicions) > 0 {
+		return
+	}
+	j.call = c.host.propose(verdict)
+}
+
+// suspectErrors returns a suspicion for each group of errors that several users have met in the new release, and that
+// hasn't occurred in the old one.
+func (j *canary) suspectErrors(b *fsm.Bot, now Time) (suspicions []suspicion) {
+	for _, g := range b.Errors() {
+		users, _ := g.UsersIn(b.Releases.Current)
+		isPast := g.Last < j.beganAtWall // a release that has failed may be tried again
+		if users < severalUsers || isPast || oldReleaseHasHad(b, g) {
+			continue
+		}
+		if _, isSuspected := j.suspectedAt[g.ID]; !isSuspected && j.isWatching {
+			j.suspectedAt[g.ID] = now
+		}
+		if since, isSuspected := j.suspectedAt[g.ID]; isSuspected {
+			found := suspicion{evidence: describeError(g, users), failsAt: since + suspicionTime}
+			suspicions = append(suspicions, found)
+		}
+	}
+	return suspicions
+}
+
+// oldReleaseHasHad reports whether the old release has had an error of a group, or one with the same command and text.
+// A group also stands for a file and a function, whose names a release or its bundler may have changed.
+func oldReleaseHasHad(b *fsm.Bot, g *fsm.ErrorGroup) bool {
+	oldRelease := b.ReleaseBeforeCanary()
+	return slices.ContainsFunc(b.Errors(), func(other *fsm.ErrorGroup) bool {
+		_, hasOccurred := other.UsersIn(oldRelease)
+		return hasOccurred && other.Handler == g.Handler && errpattern.Of(other.Text) == errpattern.Of(g.Text)
 	})
-	if !j.hasBegun || others.Ended < j.othersAtStart.Ended { // the sum falls if a part is removed
-		*j = canary{hasBegun: true, beganAt: c.now(), earlier: v.consumer.EarlierRuns, othersAtStart: others}
-	}
-	others.Ended -= j.othersAtStart.Ended
-	others.Failed -= min(j.othersAtStart.Failed, others.Failed)
-	failure := judgeRuns(c.reports.runs, j.earlier, others)
-	timeIsUp := c.host.due(j.beganAt+millis(c.settings.CanaryMS)) && !c.isBlocked()
-	if failure != "" || timeIsUp {
-		j.call = c.host.propose(&fsm.JudgeCanary{ConsumerRef: c.Ref, ID: c.ID, Failure: failure})
-	}
 }
 
-// judgeRuns says why a canary's runs are clearly worse than its part's earlier runs and than the other parts' runs, or
-// returns "". Clearly means twice the failures that the worse of those two rates would give, plus three standard
-// deviations of that number, plus fewestFailures.
-func judgeRuns(own, earlier, others fsm.Runs) string {
-	expected := float64(own.Ended) * max(failureRate(earlier), failureRate(others))
-	if float64(own.Failed) < 2*expected+3*math.Sqrt(expected)+fewestFailures {
-		return ""
+func describeError(g *fsm.ErrorGroup, users int) string {
+	what := g.Title + " in " + g.Handler
+	if g.Place != "" {
+		what += " at " + g.Place
 	}
-	return fmt.Sprintf("listeners failed in %d of %d events, against %d of %d before, and %d of %d in the other parts",
-		own.Failed, max(own.Ended, own.Failed), earlier.Failed, earlier.Ended, others.Failed, others.Ended)
-}
-
-func failureRate(runs fsm.Runs) float64 {
-	return min(float64(runs.Failed)/float64(max(runs.Ended, 1)), 1)
+	return fmt.Sprintf("%d users have met error %s (%s), which the old release hasn't had", users, g.ID, what)
 }

@@ -1,77 +1,220 @@
 package protocol
 
 import (
-	"math/rand/v2"
+	"fmt"
+	"strings"
 	"testing"
+	"time"
 
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/worker/link"
 )
 
-func runs(failed, ended uint64) fsm.Runs { return fsm.Runs{Ended: ended, Failed: failed} }
+// canaryRig has a worker with one part, whose listeners never end.
+type canaryRig struct{ *program }
 
-func TestJudgeRuns(t *testing.T) {
-	none := fsm.Runs{}
-	for name, c := range map[string]struct {
-		own, earlier, others fsm.Runs
-		fails                bool
+// newCanaryRig returns when release 1 serves.
+func newCanaryRig() *canaryRig {
+	r := newRigWith(link.Settings{RunsParts: true, CanaryMS: 60_000, QuietTimeoutMS: 120_000})
+	r.connectShard()
+	r.apply(&fsm.Configure{Bot: "default", Rev: 1, Config: []byte(`{"worker_parts":"1"}`)})
+	c := &canaryRig{&program{rig: r, copy: r.started[0]}}
+	r.deploy(1)
+	c.replaceProcess()
+	c.pass(time.Minute + time.Second)
+	return c
+}
+
+// replaceProcess ends the process when it is told to, and has its successor log in.
+func (c *canaryRig) replaceProcess() {
+	for c.copy.shutdown.phase < exiting {
+		c.run(time.Second)
+	}
+	c.exit(c.copy)
+	c.run(time.Second)
+	c.program = c.login(link.Message{}, time.Hour)
+	c.tick = 50 * time.Millisecond
+}
+
+// use has a user use a slash command. Unless answer is 0, the program gives a first answer of that type.
+func (c *canaryRig) use(name string, user, answer int) *Interaction {
+	fields := fmt.Sprintf(`"type":2,"token":"t%d","user":{"id":"%d"},"data":{"name":%q},`, c.seq, user, name)
+	c.commitWith(discord.EventInteractionCreate, c.now, fields)
+	c.pass(c.tick)
+	in := c.interactions[0].all[len(c.interactions[0].all)-1]
+	if answer != 0 {
+		c.m.View(func(_ uint64, s *fsm.State) { c.EndAnswer(in, c.BeginAnswer(s, in, answer, false), true) })
+	}
+	return in
+}
+
+func (c *canaryRig) useAs(name string, answer int, users ...int) {
+	for _, user := range users {
+		c.use(name, user, answer)
+	}
+}
+
+// fail reports that users have met an error in a release. place stands for the error's group.
+func (c *canaryRig) fail(release uint64, place, text string, users ...int) {
+	for _, user := range users {
+		c.apply(&fsm.ReportErrors{Bot: "default", ID: c.index, Groups: fsm.ErrorList{{
+			ID: "at-" + place, Site: place, Place: place, Title: "TypeError", Handler: "work", Text: text, Last: c.wall(),
+			ByRelease: []fsm.ReleaseUsers{{Release: release, Users: fsm.DistinctOf(discord.Snowflake(user))}},
+		}}})
+	}
+}
+
+// awaitVerdict returns why release 2 has failed, or "".
+func (c *canaryRig) awaitVerdict() (failure string) {
+	for end := c.now + time.Hour; c.worker().Rollout.Canary != "" && c.now < end; {
+		c.pass(c.tick)
+	}
+	c.m.View(func(_ uint64, s *fsm.State) {
+		release, _ := s.Bot("default").Releases.Get(2)
+		failure = release.Why
+	})
+	return failure
+}
+
+func TestVerdictOfACanary(t *testing.T) {
+	type step = func(*canaryRig)
+	const noAnswer, reply = 0, deferral.Message
+	threeFail := func(c *canaryRig) { c.fail(2, "a.js", "broken", 1, 2, 3) }
+	threeWait := func(c *canaryRig) { c.useAs("work", noAnswer, 1, 2, 3) }
+	after := func(d time.Duration, do step) step {
+		return func(c *canaryRig) {
+			c.pass(d)
+			do(c)
+		}
+	}
+	oldUse := func(answer int) step {
+		return func(c *canaryRig) {
+			in := c.use("work", 9, answer)
+			c.copy.Handle(nil, link.Message{Op: link.OpDone, Events: []uint64{in.Pos}})
+			c.pass(10 * time.Second)
+		}
+	}
+	for name, tc := range map[string]struct {
+		before, during []step
+		evidence       string
+		seconds        int
 	}{
-		"no events":                   {none, none, none, false},
-		"one user tries four times":   {runs(4, 4), runs(0, 900), runs(0, 900), false},
-		"five new failures":           {runs(5, 900), runs(0, 900), runs(0, 900), true},
-		"failures of unfinished runs": {runs(5, 0), none, none, true},
-		"guilds that always fail":     {runs(300, 900), runs(30, 100), runs(0, 900), false},
-		"a service is down for all":   {runs(800, 900), runs(0, 900), runs(450, 900), false},
-		"just below the limit":        {runs(234, 1000), runs(100, 1000), none, false},
-		"at the limit":                {runs(235, 1000), runs(100, 1000), none, true},
-		"more failures than ends":     {runs(20, 20), runs(9, 1), none, false},
+		"nobody uses it": {seconds: 60},
+		"three users meet an error": {
+			during: []step{threeFail}, seconds: 10,
+			evidence: "3 users have met error at-a.js (TypeError in work at a.js)",
+		},
+		"they do so at the end": {during: []step{after(55*time.Second, threeFail)}, evidence: "3 users", seconds: 65},
+		"two users keep trying": {
+			during: []step{func(c *canaryRig) { c.fail(2, "a.js", "broken", 1, 2, 1, 2, 1, 2) }}, seconds: 60,
+		},
+		"the old release has had the error": {
+			before: []step{func(c *canaryRig) { c.fail(1, "a.js", "broken", 9) }}, during: []step{threeFail}, seconds: 60,
+		},
+		"it had it in a file of another name": {
+			before: []step{func(c *canaryRig) { c.fail(1, "b.js", "broken", 9) }}, during: []step{threeFail}, seconds: 60,
+		},
+		"it has had another error": {
+			before: []step{func(c *canaryRig) { c.fail(1, "b.js", "other", 9) }}, during: []step{threeFail},
+			evidence: "3 users", seconds: 10,
+		},
+		"another part has it a little later": {
+			during:  []step{threeFail, after(9*time.Second, func(c *canaryRig) { c.fail(1, "a.js", "broken", 9) })},
+			seconds: 60,
+		},
+		"three users get no answer": {
+			during: []step{threeWait}, evidence: "3 users have waited over 10s for an answer to /work", seconds: 10,
+		},
+		"another command works": {
+			during:   []step{func(c *canaryRig) { c.use("ping", 9, reply) }, threeWait},
+			evidence: "/work", seconds: 10,
+		},
+		"one user gets no answer six times": {
+			during: []step{func(c *canaryRig) { c.useAs("work", noAnswer, 1, 1, 1, 1, 1, 1) }}, seconds: 60,
+		},
+		"a fourth user gets one": {
+			during: []step{threeWait, after(9*time.Second, func(c *canaryRig) { c.use("work", 4, reply) })}, seconds: 60,
+		},
+		"the old release gave none either": {before: []step{oldUse(noAnswer)}, during: []step{threeWait}, seconds: 60},
+		"it has answered since": {
+			before: []step{oldUse(noAnswer), oldUse(reply)}, during: []step{threeWait}, evidence: "/work", seconds: 10,
+		},
+		"a deferral and nothing more": {
+			during:   []step{after(30*time.Second, func(c *canaryRig) { c.useAs("work", deferral.Deferred, 1, 2, 3) })},
+			evidence: "over 1m0s", seconds: 90,
+		},
+		"a slow command": {
+			during: []step{func(c *canaryRig) {
+				in := c.use("work", 9, deferral.Deferred)
+				c.useAs("work", deferral.Deferred, 1, 2, 3)
+				c.pass(50 * time.Second)
+				in.NoteWebhookWrite()
+			}},
+			seconds: 60,
+		},
 	} {
-		if why := judgeRuns(c.own, c.earlier, c.others); (why != "") != c.fails {
-			t.Errorf("%s: %q", name, why)
+		t.Run(name, func(t *testing.T) {
+			c := newCanaryRig()
+			for _, do := range tc.before {
+				do(c)
+			}
+			c.deploy(2)
+			c.replaceProcess()
+			began := c.now
+			for _, do := range tc.during {
+				do(c)
+			}
+			failure := c.awaitVerdict()
+			seconds := int((c.now - began) / time.Second)
+			if (failure == "") != (tc.evidence == "") || !strings.Contains(failure, tc.evidence) || seconds != tc.seconds {
+				t.Errorf("%q after %d s, want %q after %d s", failure, seconds, tc.evidence, tc.seconds)
+			}
+		})
+	}
+}
+
+func TestRollbackDoesNotWaitForListenersThatHang(t *testing.T) {
+	rollback := &fsm.Rollback{Bot: "default", Rev: 2, Release: 1}
+	restart := &fsm.RestartConsumer{ConsumerRef: rigWorker}
+	for name, tc := range map[string]struct {
+		cmd     fsm.Command
+		hanging int
+		want    time.Duration
+	}{
+		"three hang":        {rollback, 3, longestPause},
+		"two are just slow": {rollback, 2, 30 * time.Second},
+		"it is no rollback": {restart, 3, 30 * time.Second},
+	} {
+		c := newCanaryRig()
+		c.deploy(2)
+		c.replaceProcess()
+		c.awaitVerdict()
+		for range tc.hanging {
+			c.say()
+		}
+		c.pass(suspicionTime + time.Second)
+		restart.Version = c.worker().Version + 1
+		c.apply(tc.cmd)
+		done := fsm.Install{State: fsm.InstallDone, Seq: 9}
+		c.apply(&fsm.ReportInstall{Bot: "default", Node: c.Self, Release: 1, ID: 1, Install: done})
+		began := c.now
+		for c.copy.isServing() && c.now-began < time.Hour {
+			c.pass(time.Second)
+		}
+		if took := c.now - began; took != tc.want {
+			t.Errorf("%s: the drain took %v, want %v", name, took, tc.want)
 		}
 	}
 }
 
-// simulateCanaries returns how many of 1000 canaries fail. Like a real one, each is judged after every event. Three
-// other parts get as many events as it does.
-func simulateCanaries(oldRate, newRate float64, earlierEvents, events int) (failed int) {
-	r := rand.New(rand.NewPCG(1, 2))
-	add := func(counts *fsm.Runs, events int, rate float64) {
-		for range events {
-			counts.Ended++
-			if r.Float64() < rate {
-				counts.Failed++
-			}
-		}
-	}
-	for range 1000 {
-		var own, earlier, others fsm.Runs
-		add(&earlier, earlierEvents, oldRate)
-		for range events {
-			add(&own, 1, newRate)
-			add(&others, 3, oldRate)
-			if judgeRuns(own, earlier, others) != "" {
-				failed++
-				break
-			}
-		}
-	}
-	return failed
-}
-
-func TestGoodReleasesPassTheCanary(t *testing.T) {
-	for _, rate := range []float64{0.002, 0.02, 0.3, 0.9} {
-		for _, earlierEvents := range []int{0, 1000} {
-			if failed := simulateCanaries(rate, rate, earlierEvents, 500); failed > 5 {
-				t.Errorf("at a rate of %v, after %d events: %d good releases of 1000 fail", rate, earlierEvents, failed)
-			}
-		}
-	}
-}
-
-func TestOneBrokenCommandOfThreeFailsTheCanary(t *testing.T) {
-	for _, rate := range []float64{0, 0.01, 0.03} {
-		if failed := simulateCanaries(rate, rate+(1-rate)/3, 1000, 100); failed < 990 {
-			t.Errorf("at a rate of %v: only %d bad releases of 1000 fail", rate, failed)
-		}
+func TestAPartReportsWhatIsLeftOfTheWait(t *testing.T) {
+	c := newCanaryRig()
+	c.copy.Handle(nil, link.Message{Op: link.OpUsed})
+	c.apply(&fsm.RestartConsumer{ConsumerRef: rigWorker, Version: c.worker().Version + 1, Wait: fsm.DefaultWait})
+	c.run(QuietAfter + time.Second)
+	if report := c.copy.quietWait.call.cmd.(*fsm.ReportUse); report.For != "" || report.Left != 90_000 {
+		t.Errorf("the last report is %+v", report)
 	}
 }

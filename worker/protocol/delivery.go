@@ -285,7 +285,6 @@ func (c *WorkerCopy) begin(v *view, e *Event) bool {
 // finish ends a running event. If timeout isn't 0, the add-on may have given the event up after that time.
 func (c *WorkerCopy) finish(pos uint64, timeout time.Duration) {
 	if e := c.markFinished(pos, timeout); e != nil {
-		c.reports.runs.Ended++
 		c.endInteraction(e)
 	}
 }

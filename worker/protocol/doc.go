@@ -40,7 +40,7 @@
 //	voice        the voice channels that the copy has joined, or has claimed from an earlier copy
 //	findings     what the add-ons have seen that the status should warn of
 //	trial        whether the copy's release may still be rolled back
-//	canary       whether the copy's release fails more often than the one before
+//	canary       whether the users of the copy's release have trouble that those of the old one haven't
 //	family       the parent of a process that the program has started for some shards, or a parent's children
 //	verdict      what the cluster is told about the copy's end
 //

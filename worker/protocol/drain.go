@@ -101,13 +101,32 @@ type drain struct {
 	hurried bool
 	// isLeaving means that the copy's supervisor or node is stopping, and has a deadline of its own.
 	isLeaving bool
+	// isGivenUp means that the copy's release is rolled back, and its listeners hang. It gets no new events then, and
+	// only a short time for those that it has.
+	isGivenUp bool
 }
 
 func (c *WorkerCopy) drain() drain {
-	return drain{
+	d := drain{
 		events: &c.events, now: c.now(), beganAt: c.status.since, timeout: millis(c.settings.DrainTimeoutMS),
 		takesNoMore: c.cursor.takesNoMore, hurried: cmp.Or(c.family.parent, c).quietWait.hurried,
 	}
+	if c.trial.isRolledBack && d.listenersHang() {
+		d.isGivenUp = true
+		d.timeout = min(d.timeout, longestPause)
+	}
+	return d
+}
+
+// listenersHang reports whether several events that wait for no user have been running for a long time.
+func (d drain) listenersHang() bool {
+	hanging := 0
+	for _, e := range d.events.all {
+		if e.isRunning() && !e.isFinal() && d.now-e.begunAt >= suspicionTime {
+			hanging++
+		}
+	}
+	return hanging >= severalUsers
 }
 
 func (d drain) hasFinishedAll() bool { return d.events.running == 0 && !d.events.anyIsDelegated() }
@@ -122,7 +141,7 @@ func (d drain) hasTimedOut() bool {
 		return false
 	}
 	isAboutToFinish := d.events.anyRunning(d.expectsToEndSoon) || d.worksOffAQueue()
-	return d.takesNoMore || !isAboutToFinish
+	return d.takesNoMore || d.isGivenUp || !isAboutToFinish
 }
 
 // worksOffAQueue reports whether the copy keeps finishing events, and still runs some that it took during the drain. A
@@ -151,7 +170,7 @@ func (d drain) waitsForUsersInVain() bool {
 // servesOn reports whether a copy that drains without a successor still takes new events. It does while it has to wait
 // for a slow event anyway, so that the bot is silent only for the restart itself.
 func (d drain) servesOn() bool {
-	return d.hasTimeLeft() && slices.ContainsFunc(d.events.all, d.isDelayedBy)
+	return d.hasTimeLeft() && !d.isGivenUp && slices.ContainsFunc(d.events.all, d.isDelayedBy)
 }
 
 // isDelayedBy reports whether the copy has to wait a long time for an event, or for the lingering copy that runs it.

@@ -56,8 +56,6 @@ type Event struct {
 	refused bool
 	// isUnlisted means that the event is reported as finished although it runs, to make room: see unlistLongRuns.
 	isUnlisted bool
-	// hasFailed means that a listener has thrown or logged an error.
-	hasFailed bool
 
 	// interaction is set while a worker runs the event, if the event is an interaction.
 	interaction *Interaction

@@ -110,9 +110,13 @@ func (c *WorkerCopy) checkQuietWait(v *view) {
 	}
 	waitsFor := w.waitsFor(c.host, voiceGuilds)
 	if waitsFor == "" || waitsFor != recorded.For { // the wait is over, or its reason has changed
-		w.call = c.host.propose(&fsm.ReportUse{
-			ConsumerRef: c.Ref, ID: c.ID, Version: recorded.Version,
-			For: waitsFor, Until: c.host.at.Wall + (w.deadline - c.now()).Milliseconds(),
-		})
+		leftMS := (w.deadline - c.now()).Milliseconds()
+		report := &fsm.ReportUse{
+			ConsumerRef: c.Ref, ID: c.ID, Version: recorded.Version, For: waitsFor, Until: c.host.at.Wall + leftMS,
+		}
+		if waitsFor == "" && v.state.Rules >= fsm.RulesSharedWait {
+			report.Left = fsm.WaitLimit(max(leftMS, 0))
+		}
+		w.call = c.host.propose(report)
 	}
 }

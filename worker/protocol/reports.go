@@ -12,9 +12,6 @@ const ackAfter = 20 * time.Millisecond
 // reports keeps track of what a copy has yet to tell the cluster: its progress (fsm.Ack) and its state.
 type reports struct {
 	counters fsm.Counters
-	// runs are those of a worker. lastLateFailure is the position of the last event that was counted as failed.
-	runs            fsm.Runs
-	lastLateFailure uint64
 
 	// progressChanged asks for a lazy report, which costs no entry of the log of its own.
 	progressChanged bool

@@ -15,7 +15,8 @@ const (
 	remembering
 	// acking waits for the commit of the copy's last progress.
 	acking
-	// stopping waits for the commit of fsm.CopyStopping, which passes the unfinished events to the next copy.
+	// stopping waits for the commit of fsm.CopyStopping, which passes the unfinished events to the next copy, and for
+	// the other parts that may still call this one.
 	stopping
 	// exiting waits for the copy's processes to end.
 	exiting

@@ -16,6 +16,8 @@ type trial struct {
 	// releaseInDoubt means that the release is on trial, or was replaced without having passed. A crash is then blamed
 	// on the release. If events may run again, so does the one that has caused the crash.
 	releaseInDoubt bool
+	// isRolledBack means that the worker has gone back to an older release.
+	isRolledBack bool
 	// passedCall is the last proposal that the release has passed.
 	passedCall *Call
 }
@@ -24,6 +26,7 @@ type trial struct {
 func (c *WorkerCopy) checkTrial(v *view) {
 	releases := &v.bot.Releases
 	c.trial.releaseInDoubt = releases.InDoubt(c.Release)
+	c.trial.isRolledBack = c.Release > releases.Current
 	passed := c.status.state == fsm.CopyActive && c.status.hasServedFor(TrialTime, c.now()) && !c.isBlocked()
 	if passed && releases.OnTrial(c.Release) && !v.bot.IsRolling() && c.host.committed(c.trial.passedCall) {
 		c.trial.passedCall = c.host.propose(&fsm.EndTrial{ConsumerRef: c.Ref, ID: c.ID})

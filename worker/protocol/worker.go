@@ -173,9 +173,6 @@ func (c *WorkerCopy) serve(state *fsm.State) {
 func (c *WorkerCopy) ack() *fsm.Ack {
 	policy := c.rerunPolicy()
 	ack := c.progress(c.readAsOwner(), func(e *Event) bool { return policy.isLastRun(e) || c.leavesToDelegate(e) })
-	if !c.Shards.IsZero() {
-		ack.Runs = c.reports.runs
-	}
 	ack.Awaited = c.awaited.report()
 	return ack
 }

@@ -55,7 +55,9 @@ func (c *WorkerCopy) staysInPhase(state *fsm.State) bool {
 		return s.call.pending()
 	case acking:
 		return c.awaitsLastAck(state)
-	case stopping, removing:
+	case stopping:
+		return !c.host.committed(s.call) || c.staysForOtherParts(state)
+	case removing:
 		return !c.host.committed(s.call)
 	case exiting:
 		c.endProcesses()
@@ -176,6 +178,18 @@ func (c *WorkerCopy) releaseSIGTERMs() {
 	if !c.mustNotSave() {
 		c.addons.releaseSIGTERMs(c.host)
 	}
+}
+
+// staysForOtherParts reports whether the process of a spread manager or of a part, which has finished its own events,
+// stays because another part's last events may call it. The other part's drain timeout bounds that.
+func (c *WorkerCopy) staysForOtherParts(state *fsm.State) bool {
+	consumer := consumerOf(state, c.Ref)
+	me, isListed := consumer.Copy(c.ID)
+	if !isListed || c.isChild() || c.shutdown.isUnplanned() || c.processes.haveEnded() {
+		return false
+	}
+	mayBeCalled := me.IsManager || (consumer.IsPart() && consumer.EndsWithoutSuccessor(&me))
+	return mayBeCalled && state.Bot(c.Ref.Bot).AnyPartDrainsWithoutSuccessor()
 }
 
 // endProcesses tells the supervisor, once, to end the copy's processes.

@@ -50,6 +50,16 @@ const commands = {
     const counts = await siblings.fetchClientValues('guilds.cache.size');
     await m.channel.send(`count ${text} ${counts.reduce((a, b) => a + b)}`);
   },
+  collect(m) {
+    m.channel.createMessageCollector({ time: 600_000 }).once('collect', () => record('collected'));
+  },
+  // Asks the other processes only when the test lets it.
+  async late(m, text) {
+    record('waits');
+    await pass('late');
+    const counts = await siblings.fetchClientValues('guilds.cache.size');
+    await m.channel.send(`late ${text} ${counts.reduce((a, b) => a + b)}`);
+  },
   // Has the process with a channel write to it, and then waits, so that a test can kill this process.
   async relay(m, channel) {
     await siblings.broadcastEval(async (c, id) => {
@@ -71,11 +81,17 @@ client.on(Events.MessageCreate, async (m) => {
 client.on(Events.MessageCreate, shop.onMessage);
 process.on('message', (message) => message.shouted && record('heard', null, firstShard, message.shouted.length));
 
-// The version "throws" fails in one command of three, and "catches" logs that error.
+// The version "throws" fails in one command of three, "catches" logs that error, "silent" never ends a command, and
+// "ignores" ends it without an answer. In all versions /broken fails, and each command needs a service.
 let uses = 0;
 client.on(Events.InteractionCreate, async (interaction) => {
   if (interaction.commandName === 'pay') return shop.pay(interaction);
   record('command', interaction.guild, version);
+  if (interaction.commandName === 'broken') throw new SyntaxError('it has never worked');
+  if (isHeld(`refusal-${interaction.commandName}`)) throw new Error('the service is down');
+  await pass('service');
+  if (version.startsWith('silent')) await new Promise(() => {});
+  if (version.startsWith('ignores')) return undefined;
   uses++;
   if (uses % 3 === 0 && version.startsWith('throws')) throw new TypeError('the new code is broken');
   if (uses % 3 === 0 && version.startsWith('catches')) console.error(new TypeError('the new code is broken'));

@@ -1,0 +1,83 @@
+package fsm
+
+import "slices"
+
+// A group of errors counts its users for each release of a worker. A canary is judged by these counts.
+
+// ReleaseUsers counts the users who have met an error in one release.
+type ReleaseUsers struct {
+	Release uint64
+	Users   Distinct
+}
+
+// UsersIn returns how many users have met the error in a release, and whether it has occurred there at all.
+func (g *ErrorGroup) UsersIn(release uint64) (users int, hasOccurred bool) {
+	for _, in := range g.ByRelease {
+		if in.Release == release {
+			return in.Users.Count(), true
+		}
+	}
+	return 0, false
+}
+
+// addReleaseUsers returns the sum of two counts. It keeps the releases in which the error has occurred last.
+func addReleaseUsers(earlier, later []ReleaseUsers) []ReleaseUsers {
+	sum := slices.Clone(earlier)
+	for _, more := range later {
+		if i := slices.IndexFunc(sum, func(in ReleaseUsers) bool { return in.Release == more.Release }); i >= 0 {
+			more.Users = sum[i].Users.With(more.Users)
+			sum = slices.Delete(sum, i, i+1)
+		}
+		sum = append(sum, more)
+	}
+	return sum[max(len(sum)-MaxReleases, 0):]
+}
+
+// changeReleaseUsers replaces the users of each release in a group that isn't in a list yet.
+func (g *ErrorGroup) changeReleaseUsers(change func(Distinct) Distinct) {
+	g.ByRelease = slices.Clone(g.ByRelease)
+	for i := range g.ByRelease {
+		g.ByRelease[i].Users = change(g.ByRelease[i].Users)
+	}
+}
+
+// WithoutReleaseUsers returns the list as it may be reported under the rules before RulesCanaryEvidence.
+func (l ErrorList) WithoutReleaseUsers() ErrorList {
+	return l.edited(func(g *ErrorGroup) bool {
+		g.ByRelease = nil
+		return true
+	})
+}
+
+func (l ErrorList) hasReleaseUsers() bool {
+	return slices.ContainsFunc(l, func(g *ErrorGroup) bool { return len(g.ByRelease) > 0 })
+}
+
+// encodeReleaseUsers writes the counts of all groups, after everything else of a command or of a snapshot's item. It
+// writes nothing if there are none, so that nodes of older rules can read the rest.
+func (l ErrorList) encodeReleaseUsers(w *writer) {
+	if !l.hasReleaseUsers() {
+		return
+	}
+	for _, g := range l {
+		w.uint(uint64(len(g.ByRelease)))
+		for _, in := range g.ByRelease {
+			w.uint(in.Release)
+			in.Users.encode(w)
+		}
+	}
+}
+
+func (l ErrorList) decodeReleaseUsers(r *reader) {
+	if len(r.b) == 0 {
+		return
+	}
+	for _, g := range l {
+		for range r.count(3) {
+			g.ByRelease = append(g.ByRelease, ReleaseUsers{Release: r.uint(), Users: decodeDistinct(r)})
+		}
+	}
+	if !l.hasReleaseUsers() {
+		r.fail("a list of errors has empty counts by release")
+	}
+}

@@ -1,0 +1,108 @@
+package fsm
+
+import "slices"
+
+// The first part that runs a new release is the canary. No other part follows until the canary's node has judged the
+// release.
+
+// CanaryPart returns the part that tries the current release, or nil. The caller must not change or keep it.
+func (cs *consumers) CanaryPart() *Consumer {
+	if main := cs.mainConsumer(); main != nil {
+		return cs.byName[main.Rollout.Canary]
+	}
+	return nil
+}
+
+// ReleaseBeforeCanary returns the release with which a canary is compared: the oldest that any other part runs.
+func (b *Bot) ReleaseBeforeCanary() uint64 {
+	oldest := b.Releases.Previous
+	for _, part := range b.workerParts() {
+		if b.awaitsRelease(part) {
+			oldest = min(oldest, part.Turn.Release)
+		}
+	}
+	return oldest
+}
+
+// WhyNoCanary says why the new release that is being deployed reaches all parts of a spread worker at once. It returns
+// "" if the release gets a canary, and in all other cases, such as a rollback or a first deploy.
+func (b *Bot) WhyNoCanary() string {
+	rs := &b.Releases
+	release := rs.find(rs.Next)
+	replaced := rs.Current
+	if release == nil {
+		release = rs.inState(rs.Current, ReleaseStarting)
+		replaced = rs.Previous
+	}
+	isSpread := b.Config.WorkerParts != "" || b.hasSource(FromSupervisor)
+	if release == nil || release.Number < replaced || !isSpread || !b.canRun(replaced) {
+		return ""
+	}
+	hasSwitchedAll := rs.Next == 0 && b.CanaryPart() == nil && !slices.ContainsFunc(b.ofWorker, b.awaitsRelease)
+	switch {
+	case release.Migration != Migration{}:
+		return "the old code must not run after the migration"
+	case b.HasReplicatedPaths():
+		return "the bot's replicated files can be in only one release"
+	case hasSwitchedAll && b.HasParts():
+		return "no part was running"
+	}
+	return ""
+}
+
+// resumeCanary handles a rollback to a release that is on trial, and hasn't reached all parts. A part that comes back
+// from the failed release is the canary, since the deploy of that release may have cut the first canary's time short.
+func (b *Bot) resumeCanary() {
+	rs := &b.Releases
+	members := b.rollingOrder()
+	isOlder := func(c *Consumer) bool { return c.IsPart() && c.Turn.Release < rs.Current }
+	comesBack := func(c *Consumer) bool { return c.IsPart() && rs.hasFailed(c.Turn.Release) }
+	first := slices.IndexFunc(members, comesBack)
+	if rs.OnTrial(rs.Current) && first >= 0 && slices.ContainsFunc(members, isOlder) {
+		b.mainConsumer().Rollout.Canary = members[first].Name
+	}
+}
+
+// IsCanary reports whether a copy of a part is the first that runs the current release, and has yet to be judged.
+func (b *Bot) IsCanary(part *Consumer, cp *Copy) bool {
+	return part.IsPart() && b.mainConsumer().Rollout.Canary == part.Name && cp.Release == b.Releases.Current
+}
+
+// JudgeCanary ends the time in which only one part runs a new release.
+//
+// Guard: the copy is active, and is the canary.
+type JudgeCanary struct {
+	ConsumerRef
+	ID uint64
+	// Failure says why the release is to be rolled back, and is "" if the other parts may follow.
+	Failure string
+}
+
+// Kind implements Command.
+func (*JudgeCanary) Kind() Kind { return KindJudgeCanary }
+
+func (c *JudgeCanary) encode(w *writer) {
+	c.ConsumerRef.encode(w)
+	w.uint(c.ID)
+	w.string(c.Failure)
+}
+
+func (c *JudgeCanary) decode(r *reader) {
+	c.ConsumerRef.decode(r)
+	c.ID = r.uint()
+	c.Failure = r.string()
+}
+
+func (c *JudgeCanary) apply(s *State) Result {
+	return c.change(s, func(b *Bot, part *Consumer) Result {
+		cp, _ := part.Active()
+		if cp.ID != c.ID || !b.IsCanary(part, &cp) {
+			return noCopy
+		}
+		b.mainConsumer().Rollout.Canary = ""
+		if c.Failure != "" && b.whyNoFallback(s.Rules) == "" {
+			b.rollBack(ReleaseCanaryFailed, part.placeOf(&cp)+": "+c.Failure)
+		}
+		return Result{}
+	})
+}
