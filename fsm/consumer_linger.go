@@ -12,7 +12,7 @@ type Lingering struct {
 	Handover string
 	// Lingers describes, for people, why the copy lingers. It is "" if the copy doesn't linger.
 	Lingers string
-	// Dismissed means that an operator has ended the lingering, or that the copy ends without a successor.
+	// Dismissed means that an operator has ended the lingering.
 	Dismissed bool
 }
 

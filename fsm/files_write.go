@@ -136,7 +136,7 @@ func (c *WriteFiles) decode(r *reader) {
 
 func (c *WriteFiles) apply(s *State) Result {
 	return s.changeWorker(c.Bot, func(b *Bot) Result {
-		res := c.write(b)
+		res := c.write(s, b)
 		if c.To == ToPut && res.Version != 0 && s.hasRules(RulesClusterPaths) {
 			b.Files.want(b.Files.Put.Paths())
 		}
@@ -145,7 +145,7 @@ func (c *WriteFiles) apply(s *State) Result {
 }
 
 // write checks the command's guard, and applies its patch to the upload. The last patch completes the upload.
-func (c *WriteFiles) write(b *Bot) Result {
+func (c *WriteFiles) write(s *State, b *Bot) Result {
 	u := b.uploads[c.To]
 	base, rev := b.Base(c.To)
 	if c.ID != u.id {
@@ -175,7 +175,7 @@ func (c *WriteFiles) write(b *Bot) Result {
 		b.uploads[c.To] = u
 		return Result{}
 	}
-	res := c.finish(b, u.partial)
+	res := c.finish(s, b, u.partial)
 	if res.Code == OK {
 		b.uploads[c.To] = upload{finished: c.ID, version: res.Version}
 	}
@@ -183,14 +183,14 @@ func (c *WriteFiles) write(b *Bot) Result {
 }
 
 // finish makes a complete set take effect.
-func (c *WriteFiles) finish(b *Bot, set fileset.Set) Result {
+func (c *WriteFiles) finish(s *State, b *Bot, set fileset.Set) Result {
 	f := &b.Files
 	switch {
 	case set.Sum().String() != c.Sum:
 		return errFilesChanged
 	case c.To == ToRelease:
 		release := Release{ID: c.ID, ReleaseInfo: c.Release, Set: set, Migration: Migration{Command: c.Migrate}}
-		return b.addRelease(release, c.Wait)
+		return b.addRelease(s, release, c.Wait)
 	case c.To == ToPut:
 		return f.addPut(set)
 	case set.CheckSize() != nil:

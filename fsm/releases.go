@@ -163,7 +163,7 @@ func (n *WorkerNode) obstacleFor(release uint64) (ObstacleKind, string) {
 }
 
 // addRelease checks a new release, gives it the next number, and begins to deploy it.
-func (b *Bot) addRelease(r Release, wait WaitLimit) Result {
+func (b *Bot) addRelease(s *State, r Release, wait WaitLimit) Result {
 	rs := &b.Releases
 	if b.isMigrating() {
 		return refused("the migration of another deploy is running; wait, or end it with `botnode rollback`")
@@ -182,7 +182,7 @@ func (b *Bot) addRelease(r Release, wait WaitLimit) Result {
 		r.Number += rs.all[len(rs.all)-1].Number
 	}
 	rs.all = append(rs.all, r)
-	b.deploy(r.Number, wait)
+	b.deploy(s, r.Number, wait)
 	b.dropOldReleases()
 	return Result{Version: r.Number}
 }
@@ -256,7 +256,7 @@ func (c *Rollback) apply(s *State) Result {
 			return refused("the migration of that release hasn't succeeded, and a rollback runs none; " +
 				"deploy the code again, with or without --migrate")
 		}
-		b.deploy(c.Release, NoWait)
+		b.deploy(s, c.Release, NoWait)
 		return Result{}
 	})
 }

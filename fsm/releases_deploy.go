@@ -11,7 +11,7 @@ import (
 
 // deploy begins to deploy a release, and cancels any deploy that is under way. wait is how long the switch to the
 // release may wait for a quiet moment.
-func (b *Bot) deploy(number uint64, wait WaitLimit) {
+func (b *Bot) deploy(s *State, number uint64, wait WaitLimit) {
 	const why = "another deploy or a rollback took its place"
 	if worker := b.mainConsumer(); worker != nil {
 		worker.deployWait = wait
@@ -29,7 +29,9 @@ func (b *Bot) deploy(number uint64, wait WaitLimit) {
 	// the data any more.
 	starting := rs.inState(rs.Current, ReleaseStarting)
 	stays := starting != nil && starting.Migration.IsDone() && number > rs.Current
-	if number != rs.Current && starting != nil && !stays {
+	// A release in its canary must not become the one to go back to, or it could reach all parts unjudged.
+	isUnjudged := b.CanaryPart() != nil && s.hasRules(rulesLastingCanary) && b.whyNoFallback(s.Rules) == ""
+	if number != rs.Current && (isUnjudged || starting != nil) && !stays {
 		b.rollBack(ReleaseCancelled, why)
 	}
 	rs.RolledBack = 0

@@ -166,7 +166,7 @@ const (
 	rulesPutOnTrial   = 9 // a put of files doesn't end the trial of a release that has crashed
 
 	rulesFullDisk      = 10 // a worker avoids the nodes whose disks are full
-	rulesLastingCanary = 10 // a canary outlasts a stop of the worker
+	rulesLastingCanary = 10 // a canary outlasts a stop of the worker, and the next deploy cancels its release
 	rulesQuickRollback = 10 // a rollback switches all parts at once
 )
 

@@ -13,15 +13,10 @@ func (cs *consumers) CanaryPart() *Consumer {
 	return nil
 }
 
-// ReleaseBeforeCanary returns the release with which a canary is compared: the oldest that any other part runs.
-func (b *Bot) ReleaseBeforeCanary() uint64 {
-	oldest := b.Releases.Previous
-	for _, part := range b.workerParts() {
-		if b.awaitsRelease(part) {
-			oldest = min(oldest, part.Turn.Release)
-		}
-	}
-	return oldest
+// HasServedBefore reports whether a canary may be compared with a release: the previous one, or an older one that is
+// still kept and wasn't rolled back.
+func (rs *Releases) HasServedBefore(number uint64) bool {
+	return number == rs.Previous || (number < rs.Previous && rs.inState(number, ReleaseReplaced) != nil)
 }
 
 // WhyNoCanary says why the new release that is being deployed reaches all parts of a spread worker at once. It returns
@@ -40,7 +35,7 @@ func (b *Bot) WhyNoCanary() string {
 	}
 	hasSwitchedAll := rs.Next == 0 && b.CanaryPart() == nil && !slices.ContainsFunc(b.ofWorker, b.awaitsRelease)
 	switch {
-	case release.Migration != Migration{}:
+	case release.Migration.IsDue(), hasSwitchedAll && release.Migration.IsDone():
 		return "the old code must not run after the migration"
 	case b.HasReplicatedPaths():
 		return "the bot's replicated files can be in only one release"
@@ -52,6 +47,7 @@ func (b *Bot) WhyNoCanary() string {
 
 // resumeCanary handles a rollback to a release that is on trial, and hasn't reached all parts. A part that comes back
 // from the failed release is the canary, since the deploy of that release may have cut the first canary's time short.
+// From rulesLastingCanary on, such a deploy cancels the first canary's release instead.
 func (b *Bot) resumeCanary() {
 	rs := &b.Releases
 	members := b.rollingOrder()

@@ -86,15 +86,6 @@ func TestWhyNoCanary(t *testing.T) {
 	}
 }
 
-func (b *partsBench) countCopies(state CopyState) (n int) {
-	b.eachCopy(func(_ *Consumer, cp Copy) {
-		if cp.State == state {
-			n++
-		}
-	})
-	return n
-}
-
 func TestARollbackSwitchesAllPartsAtOnce(t *testing.T) {
 	b := runningParts(t, "3", "")
 	b.deploy()
@@ -129,7 +120,7 @@ func TestPartsShareOneWait(t *testing.T) {
 	}
 }
 
-func TestWhichPartsEndWithoutSuccessors(t *testing.T) {
+func TestWhenTheWholeWorkerEnds(t *testing.T) {
 	leave := func(nodes ...NodeRef) func(*partsBench) {
 		return func(b *partsBench) {
 			for _, node := range nodes {
@@ -144,13 +135,14 @@ func TestWhichPartsEndWithoutSuccessors(t *testing.T) {
 	}{
 		"a stop":          {func(b *partsBench) { b.must(stopWorker(0)) }, true},
 		"all nodes stop":  {leave(joe, mike, robert), true},
+		"a resume":        {func(b *partsBench) { b.must(stopWorker(0), resumeWorker(1)) }, false},
 		"only a node":     {leave(joe), false},
 		"a usual restart": {(*partsBench).restartAll, false},
 	} {
 		b := runningParts(t, PartsOfManager, "3")
 		b.eachCopy(func(c *Consumer, cp Copy) { c.find(func(own *Copy) bool { return own.ID == cp.ID }).Exclusive = true })
 		c.do(b)
-		if got := b.bot().AnyPartDrainsWithoutSuccessor(); got != c.want || b.countCopies(CopyDraining) == 0 {
+		if got := b.bot().WholeWorkerEnds(); got != c.want || !b.bot().AnyPartDrains() {
 			t.Errorf("%s: %t\n%s", name, got, b.describe())
 		}
 	}

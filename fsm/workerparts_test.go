@@ -72,7 +72,7 @@ func TestHowACanaryEnds(t *testing.T) {
 		"its node dies":          {func(b *partsBench) { b.down(robert) }, "2", "1 1 2", ReleaseTrial},
 		"a restart is asked for": {(*partsBench).restartAll, "", "1 1 2", ReleaseTrial},
 		"a rollback": {
-			func(b *partsBench) { b.must(&Rollback{testBot, b.bot().Releases.Rev, 1}) }, "2", "1 1 1", ReleaseReplaced,
+			func(b *partsBench) { b.must(&Rollback{testBot, b.bot().Releases.Rev, 1}) }, "2", "1 1 1", ReleaseCancelled,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -101,14 +101,30 @@ func TestAProgramWithOneProcessEndsAllParts(t *testing.T) {
 
 // TestDeployDuringACanary: a release that nobody has judged doesn't reach all parts because its successor has failed.
 func TestDeployDuringACanary(t *testing.T) {
+	for _, c := range []struct {
+		rules      uint64
+		afterThird string
+	}{{rulesLastingCanary - 1, "1 1 2"}, {rulesLastingCanary, "1 1 1"}} {
+		b := runningParts(t, "3", "")
+		b.state.Rules = c.rules
+		b.deploy()
+		b.wantActive(releaseOfCopy, "1 1 2")
+		b.deploy()
+		b.wantActive(releaseOfCopy, "1 1 3")
+		b.judge("errors")
+		b.wantActive(releaseOfCopy, c.afterThird)
+		b.judge("errors")
+		b.wantActive(releaseOfCopy, "1 1 1")
+	}
+}
+
+func TestAFailedMigrationDuringACanary(t *testing.T) {
 	b := runningParts(t, "3", "")
 	b.deploy()
 	b.wantActive(releaseOfCopy, "1 1 2")
-	b.deploy()
-	b.wantActive(releaseOfCopy, "1 1 3")
-	b.judge("errors")
-	b.wantActive(releaseOfCopy, "1 1 2")
-	b.judge("errors")
+	b.must(b.deployWithMigration())
+	b.wantActive(releaseOfCopy, "")
+	b.must(&BeginMigration{b.migration()}, &EndExec{b.migration(), "no such table"})
 	b.wantActive(releaseOfCopy, "1 1 1")
 }
 

@@ -8,8 +8,8 @@ import (
 	"github.com/botnode/botnode/shard"
 )
 
-// A caught error is one that a listener has printed or logged. It is only recorded: the protocol never hears of it, so
-// it decides nothing about reruns or dead letters. A canary reads it in the list of errors.
+// A caught error is one that a listener has printed or logged. It is only recorded, and decides nothing about reruns or
+// dead letters. It can make only a canary fail.
 //
 // A listener may print an error and throw it on, and a library prints what a listener has thrown. The add-on reports
 // both, with the same text. So an event's errors with the same text count once.

@@ -106,17 +106,17 @@ func (c *Copy) peers(s *fsm.State) (peers []link.Peer, ok bool) {
 	}
 	isManager := c.worker.Shards.IsZero()
 	ok = !isManager
-	own, _ := b.Consumer(c.ref.Consumer)
-	me, _ := own.Copy(c.id)
+	workerEnds := b.WholeWorkerEnds()
 	b.WorkerConsumers(func(consumer *fsm.Consumer) {
-		id := presentCopy(consumer)
+		id := presentCopy(consumer, workerEnds)
 		switch {
 		case isManager && !consumer.IsPart():
+			me, _ := consumer.Copy(c.id)
 			ok = me.State == fsm.CopyActive
 		case isManager && id != 0:
 			peers = append(peers, link.Peer{Copy: id, Shards: consumer.Shards.IDs, Total: consumer.Shards.Total})
 		case !consumer.IsPart():
-			if manager := managerOf(consumer, own.EndsWithoutSuccessor(&me)); manager != 0 {
+			if manager := managerOf(consumer, workerEnds); manager != 0 {
 				peers = append(peers, link.Peer{Copy: manager})
 			}
 		}
@@ -124,31 +124,28 @@ func (c *Copy) peers(s *fsm.State) (peers []link.Peer, ok bool) {
 	return peers, ok
 }
 
-// managerOf returns the id of the manager that a child talks to, or 0. A child that ends without a successor keeps a
-// manager that is ending too, since no other will come before the child's last events are finished.
-func managerOf(main *fsm.Consumer, childEnds bool) (id uint64) {
+// managerOf returns the id of the manager that a child talks to, or 0. If the whole worker ends, a manager that is
+// ending still counts, since its process stays for the calls of the parts.
+func managerOf(main *fsm.Consumer, workerEnds bool) (id uint64) {
 	for _, cp := range main.Copies {
 		if cp.State == fsm.CopyActive {
 			return cp.ID
 		}
-		if childEnds && cp.IsManager && cp.State > fsm.CopyActive && !cp.Crashed {
+		if workerEnds && cp.IsManager && cp.State > fsm.CopyActive && !cp.Crashed {
 			id = cp.ID
 		}
 	}
 	return id
 }
 
-// presentCopy returns the id of the copy that a supervisor runs for a part, or 0. A copy that has stopped without a
-// successor still counts, since its process stays for the calls of the other parts.
-func presentCopy(part *fsm.Consumer) (id uint64) {
+// presentCopy returns the id of the copy that a supervisor runs for a part, or 0. There is at most one. If the whole
+// worker ends, one that has stopped still counts, as in managerOf.
+func presentCopy(part *fsm.Consumer, workerEnds bool) uint64 {
 	for _, cp := range part.Copies {
-		switch {
-		case cp.Parent != 0 || cp.State == fsm.CopyOffered:
-		case cp.State < fsm.CopyStopping:
+		stays := cp.State < fsm.CopyStopping || (workerEnds && !cp.Crashed)
+		if cp.State > fsm.CopyOffered && stays && cp.Parent == 0 {
 			return cp.ID
-		case part.EndsWithoutSuccessor(&cp):
-			id = cp.ID
 		}
 	}
-	return id
+	return 0
 }

@@ -25,12 +25,12 @@ func (c *WorkerCopy) beginInteraction(v *view, e *Event) {
 	in.runEndedAt = 0
 	in.runWaitsForUser = false
 	in.runHasThrown = false
-	c.canary.noteInteraction(e)
+	in.mayHaveReachedDiscord = in.mayHaveReachedDiscord || e.answered
 	if v.state.Rules >= fsm.RulesInterruptions && in.Kind != origin.Autocomplete {
 		c.awaited.add(in)
 		c.watchForDeadMenu(v, in)
+		c.canary.noteInteraction(e)
 	}
-	in.mayHaveReachedDiscord = in.mayHaveReachedDiscord || e.answered
 	if isClickOrForm := in.Source != 0 || in.Kind == origin.Modal; isClickOrForm {
 		c.NoteMenuUse()
 	}

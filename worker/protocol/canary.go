@@ -25,6 +25,8 @@ type canary struct {
 	// beganAt is when the copy became the canary, and beganAtWall the same in Unix milliseconds; 0 while it is none.
 	beganAt     Time
 	beganAtWall int64
+	// erasure is the number of the last erasure before that.
+	erasure uint64
 	// isWatching is true until the canary's time is up. After that, only its suspicions keep the verdict waiting.
 	isWatching bool
 	// suspectedAt says since when each group of errors has been a suspicion.
@@ -54,7 +56,10 @@ func (c *WorkerCopy) checkCanary(v *view) {
 		return
 	}
 	if j.beganAtWall == 0 {
-		*j = canary{beganAt: c.now(), beganAtWall: c.host.at.Wall, suspectedAt: map[string]Time{}}
+		*j = canary{
+			beganAt: c.now(), beganAtWall: c.host.at.Wall, erasure: v.state.LastErasure(),
+			suspectedAt: map[string]Time{},
+		}
 	}
 	j.isWatching = !c.host.due(j.beganAt+millis(c.settings.CanaryMS)) || c.isBlocked()
 	if !c.supervisor.isFresh(c.host.at) { // the node may not know what the other parts have reported
@@ -64,9 +69,7 @@ func (c *WorkerCopy) checkCanary(v *view) {
 	verdict := &fsm.JudgeCanary{ConsumerRef: c.Ref, ID: c.ID}
 	if i := slices.IndexFunc(suspicions, func(s suspicion) bool { return c.host.due(s.failsAt) }); i >= 0 {
 		verdict.Failure = suspicions[i].evidence
-		for _, e := range suspicions[i].unanswered {
-			c.host.emit(Unanswered{Copy: c.ID, Entry: e.Entry})
-		}
+		c.listUnanswered(v, suspicions[i].unanswered)
 	} else if j.isWatching || len(suspicions) > 0 {
 		return
 	}
@@ -79,7 +82,7 @@ func (j *canary) suspectErrors(b *fsm.Bot, now Time) (suspicions []suspicion) {
 	for _, g := range b.Errors() {
 		users, _ := g.UsersIn(b.Releases.Current)
 		isPast := g.Last < j.beganAtWall // a release that has failed may be tried again
-		if users < severalUsers || isPast || oldReleaseHasHad(b, g) {
+		if users < severalUsers || isPast || j.oldReleaseHasHad(b, g) {
 			continue
 		}
 		if _, isSuspected := j.suspectedAt[g.ID]; !isSuspected && j.isWatching {
@@ -93,13 +96,16 @@ func (j *canary) suspectErrors(b *fsm.Bot, now Time) (suspicions []suspicion) {
 	return suspicions
 }
 
-// oldReleaseHasHad reports whether the old release has had an error of a group, or one with the same command and text.
-// A group also stands for a file and a function, whose names a release or its bundler may have changed.
-func oldReleaseHasHad(b *fsm.Bot, g *fsm.ErrorGroup) bool {
-	oldRelease := b.ReleaseBeforeCanary()
+// oldReleaseHasHad reports whether an earlier release has had the error of a group. It goes by the text and the command,
+// since a group also stands for a file and a function, whose names a release or its bundler may have changed. During the
+// canary any command counts, since the other parts' users may meet an outage in another one.
+func (j *canary) oldReleaseHasHad(b *fsm.Bot, g *fsm.ErrorGroup) bool {
+	isOld := func(in fsm.ReleaseUsers) bool { return b.Releases.HasServedBefore(in.Release) }
 	return slices.ContainsFunc(b.Errors(), func(other *fsm.ErrorGroup) bool {
-		_, hasOccurred := other.UsersIn(oldRelease)
-		return hasOccurred && other.Handler == g.Handler && errpattern.Of(other.Text) == errpattern.Of(g.Text)
+		// The first release is known even of an error from before the list counted users by release.
+		hasOccurred := b.Releases.HasServedBefore(other.Release) || slices.ContainsFunc(other.ByRelease, isOld)
+		isComparable := other.Handler == g.Handler || other.Last >= j.beganAtWall
+		return hasOccurred && isComparable && errpattern.Of(other.Text) == errpattern.Of(g.Text)
 	})
 }
 

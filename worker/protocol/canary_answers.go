@@ -30,8 +30,8 @@ const (
 // watchedCommand is a slash command that users have used in the canary.
 type watchedCommand struct {
 	hash uint64 // as deferral.Interaction.Command
-	// uses has each user's first use, until works is set: the program has answered one of them, or has thrown. An
-	// error is judged as an error.
+	// uses has each user's first use, until works is set: the program has answered one of them, or has had an
+	// error in it, which is judged as an error.
 	uses  []*Event
 	works bool
 }
@@ -39,7 +39,8 @@ type watchedCommand struct {
 // noteInteraction is called when the copy begins an interaction.
 func (j *canary) noteInteraction(e *Event) {
 	in := e.interaction
-	if !j.isWatching || in.Kind != origin.Command {
+	// An answer of an earlier run says nothing about this release.
+	if !j.isWatching || in.Kind != origin.Command || in.mayHaveReachedDiscord {
 		return
 	}
 	i := slices.IndexFunc(j.commands, func(cmd *watchedCommand) bool { return cmd.hash == in.Command })
@@ -57,7 +58,7 @@ func (j *canary) noteInteraction(e *Event) {
 // suspectCommands returns a suspicion for each command that several users have used, and that has had no answer.
 func (j *canary) suspectCommands(list *botInteractions) (suspicions []suspicion) {
 	for _, cmd := range j.commands {
-		if slices.ContainsFunc(cmd.uses, hasAnswerOrError) {
+		if cmd.works || slices.ContainsFunc(cmd.uses, hasAnswer) {
 			cmd.works = true
 			cmd.uses = nil
 		}
@@ -79,10 +80,29 @@ func (j *canary) suspectCommands(list *botInteractions) (suspicions []suspicion)
 	return suspicions
 }
 
-func hasAnswerOrError(use *Event) bool {
+func hasAnswer(use *Event) bool {
 	in := use.interaction
 	isMoreThanDeferred := in.answered && in.firstAnswer != deferral.Deferred
-	return isMoreThanDeferred || in.hasWebhookWrite || in.runHasThrown
+	discordHasRefused := in.mayHaveReachedDiscord && in.answers == 0
+	return isMoreThanDeferred || in.hasWebhookWrite || discordHasRefused
+}
+
+// noteError is called when a listener of the event at a position has thrown or logged an error.
+func (j *canary) noteError(pos uint64) {
+	for _, cmd := range j.commands {
+		cmd.works = cmd.works || slices.ContainsFunc(cmd.uses, func(use *Event) bool { return use.Pos == pos })
+	}
+}
+
+// listUnanswered has the uses that make a release fail added to the list of errors, unless `botnode forget` may have
+// removed their users meanwhile.
+func (c *WorkerCopy) listUnanswered(v *view, uses []*Event) {
+	if v.state.LastErasure() != c.canary.erasure {
+		return
+	}
+	for _, e := range uses {
+		c.host.emit(Unanswered{Copy: c.ID, Entry: e.Entry})
+	}
 }
 
 // noteLateCommands brings lateCommands up to date with the interactions that have reached the age commandIsLateAfter.

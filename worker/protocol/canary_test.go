@@ -56,11 +56,13 @@ func (c *canaryRig) useAs(name string, answer int, users ...int) {
 	}
 }
 
-// fail reports that users have met an error in a release. place stands for the error's group.
+// fail reports that users have met an error in a release. place is the command and the file.
 func (c *canaryRig) fail(release uint64, place, text string, users ...int) {
+	command, _, _ := strings.Cut(place, "/")
 	for _, user := range users {
 		c.apply(&fsm.ReportErrors{Bot: "default", ID: c.index, Groups: fsm.ErrorList{{
-			ID: "at-" + place, Site: place, Place: place, Title: "TypeError", Handler: "work", Text: text, Last: c.wall(),
+			ID: "at-" + place, Site: place, Place: place, Title: "TypeError", Handler: command, Text: text,
+			Last: c.wall(), Release: release,
 			ByRelease: []fsm.ReleaseUsers{{Release: release, Users: fsm.DistinctOf(discord.Snowflake(user))}},
 		}}})
 	}
@@ -81,7 +83,7 @@ func (c *canaryRig) awaitVerdict() (failure string) {
 func TestVerdictOfACanary(t *testing.T) {
 	type step = func(*canaryRig)
 	const noAnswer, reply = 0, deferral.Message
-	threeFail := func(c *canaryRig) { c.fail(2, "a.js", "broken", 1, 2, 3) }
+	threeFail := func(c *canaryRig) { c.fail(2, "work/a.js", "broken", 1, 2, 3) }
 	threeWait := func(c *canaryRig) { c.useAs("work", noAnswer, 1, 2, 3) }
 	after := func(d time.Duration, do step) step {
 		return func(c *canaryRig) {
@@ -104,24 +106,44 @@ func TestVerdictOfACanary(t *testing.T) {
 		"nobody uses it": {seconds: 60},
 		"three users meet an error": {
 			during: []step{threeFail}, seconds: 10,
-			evidence: "3 users have met error at-a.js (TypeError in work at a.js)",
+			evidence: "3 users have met error at-work/a.js (TypeError in work at work/a.js)",
 		},
 		"they do so at the end": {during: []step{after(55*time.Second, threeFail)}, evidence: "3 users", seconds: 65},
 		"two users keep trying": {
-			during: []step{func(c *canaryRig) { c.fail(2, "a.js", "broken", 1, 2, 1, 2, 1, 2) }}, seconds: 60,
+			during: []step{func(c *canaryRig) { c.fail(2, "work/a.js", "broken", 1, 2, 1, 2, 1, 2) }}, seconds: 60,
 		},
 		"the old release has had the error": {
-			before: []step{func(c *canaryRig) { c.fail(1, "a.js", "broken", 9) }}, during: []step{threeFail}, seconds: 60,
+			before: []step{func(c *canaryRig) { c.fail(1, "work/a.js", "broken", 9) }}, during: []step{threeFail}, seconds: 60,
 		},
 		"it had it in a file of another name": {
-			before: []step{func(c *canaryRig) { c.fail(1, "b.js", "broken", 9) }}, during: []step{threeFail}, seconds: 60,
+			before: []step{func(c *canaryRig) { c.fail(1, "work/b.js", "broken", 9) }}, during: []step{threeFail}, seconds: 60,
 		},
 		"it has had another error": {
-			before: []step{func(c *canaryRig) { c.fail(1, "b.js", "other", 9) }}, during: []step{threeFail},
+			before: []step{func(c *canaryRig) { c.fail(1, "work/b.js", "other", 9) }}, during: []step{threeFail},
 			evidence: "3 users", seconds: 10,
 		},
 		"another part has it a little later": {
-			during:  []step{threeFail, after(9*time.Second, func(c *canaryRig) { c.fail(1, "a.js", "broken", 9) })},
+			during:  []step{threeFail, after(9*time.Second, func(c *canaryRig) { c.fail(1, "work/a.js", "broken", 9) })},
+			seconds: 60,
+		},
+		"it has it in another command": {
+			during: []step{threeFail, func(c *canaryRig) { c.fail(1, "daily/a.js", "broken", 9) }}, seconds: 60,
+		},
+		"it once had it in another command": {
+			before: []step{func(c *canaryRig) { c.fail(1, "daily/a.js", "broken", 9) }}, during: []step{threeFail},
+			evidence: "3 users", seconds: 10,
+		},
+		"Discord refuses the answers": {
+			during: []step{threeWait, func(c *canaryRig) {
+				in := c.interactions[0].all[0]
+				c.m.View(func(_ uint64, s *fsm.State) { c.EndAnswer(in, c.BeginAnswer(s, in, reply, false), false) })
+			}},
+			seconds: 60,
+		},
+		"a logged error is no silence": {
+			during: []step{threeWait, func(c *canaryRig) {
+				c.copy.Handle(nil, link.Message{Op: link.OpCaught, Event: c.interactions[0].all[0].Pos})
+			}},
 			seconds: 60,
 		},
 		"three users get no answer": {
@@ -181,11 +203,13 @@ func TestRollbackDoesNotWaitForListenersThatHang(t *testing.T) {
 	for name, tc := range map[string]struct {
 		cmd     fsm.Command
 		hanging int
+		age     time.Duration
 		want    time.Duration
 	}{
-		"three hang":        {rollback, 3, longestPause},
-		"two are just slow": {rollback, 2, 30 * time.Second},
-		"it is no rollback": {restart, 3, 30 * time.Second},
+		"three hang":         {rollback, 3, 11 * time.Second, longestPause},
+		"they begin to hang": {rollback, 3, 2 * time.Second, 8*time.Second + longestPause},
+		"two are just slow":  {rollback, 2, 11 * time.Second, 30 * time.Second},
+		"it is no rollback":  {restart, 3, 11 * time.Second, 30 * time.Second},
 	} {
 		c := newCanaryRig()
 		c.deploy(2)
@@ -194,7 +218,7 @@ func TestRollbackDoesNotWaitForListenersThatHang(t *testing.T) {
 		for range tc.hanging {
 			c.say()
 		}
-		c.pass(suspicionTime + time.Second)
+		c.pass(tc.age)
 		restart.Version = c.worker().Version + 1
 		c.apply(tc.cmd)
 		done := fsm.Install{State: fsm.InstallDone, Seq: 9}

@@ -20,6 +20,12 @@ import (
 // longestPause is how long new events wait for one slow listener of a copy that has to end before its successor starts.
 const longestPause = 5 * time.Second
 
+// In a rollback, a copy isn't waited for if hangingListeners of its events have been running for hangsAfter.
+const (
+	hangingListeners = 3
+	hangsAfter       = 10 * time.Second
+)
+
 // checkDrain has a copy drain when it is asked to, and stops a draining copy when it is done. more means that the copy
 // has events left to read.
 func (c *WorkerCopy) checkDrain(v *view, more bool) {
@@ -111,22 +117,28 @@ func (c *WorkerCopy) drain() drain {
 		events: &c.events, now: c.now(), beganAt: c.status.since, timeout: millis(c.settings.DrainTimeoutMS),
 		takesNoMore: c.cursor.takesNoMore, hurried: cmp.Or(c.family.parent, c).quietWait.hurried,
 	}
-	if c.trial.isRolledBack && d.listenersHang() {
+	if !c.trial.isRolledBack {
+		return d
+	}
+	if since, hang := d.listenersHangSince(); hang {
 		d.isGivenUp = true
-		d.timeout = min(d.timeout, longestPause)
+		d.timeout = min(d.timeout, max(since-d.beganAt, 0)+longestPause)
 	}
 	return d
 }
 
-// listenersHang reports whether several events that wait for no user have been running for a long time.
-func (d drain) listenersHang() bool {
+// listenersHangSince reports whether hangingListeners events that wait for no user have been running for hangsAfter.
+func (d drain) listenersHangSince() (since Time, hang bool) {
 	hanging := 0
 	for _, e := range d.events.all {
-		if e.isRunning() && !e.isFinal() && d.now-e.begunAt >= suspicionTime {
+		if e.isRunning() && !e.isFinal() && d.now-e.begunAt >= hangsAfter {
 			hanging++
 		}
+		if hanging == hangingListeners {
+			return e.begunAt + hangsAfter, true
+		}
 	}
-	return hanging >= severalUsers
+	return 0, false
 }
 
 func (d drain) hasFinishedAll() bool { return d.events.running == 0 && !d.events.anyIsDelegated() }

@@ -61,10 +61,15 @@ func (c *WorkerCopy) Handle(conn Conn, m link.Message) {
 		c.handleReady(c.addons.link(conn), m)
 	case link.OpDone:
 		c.handleDone(m)
-	case link.OpBegan, link.OpFinal, link.OpError:
+	case link.OpBegan, link.OpFinal:
 		c.handleRunReport(m)
 	case link.OpKeyed:
 		c.addons.programUsesKeys = true
+	case link.OpError:
+		c.handleRunReport(m)
+		c.canary.noteError(m.Event)
+	case link.OpCaught:
+		c.canary.noteError(m.Event)
 	case link.OpEnded:
 		c.family.lastWords = exitOf(&m)
 	case link.OpQuit:

@@ -103,7 +103,8 @@ func (c *WorkerCopy) checkQuietWait(v *view) {
 	if !c.host.committed(w.call) || recorded.Copy != c.ID {
 		return
 	}
-	w.begin(recorded.Version, c.now(), longestQuietWait(recorded.Limit, &c.settings))
+	longest := longestQuietWait(recorded.Limit, &c.settings)
+	w.begin(recorded.Version, c.now(), longest)
 	voiceGuilds := c.voice.countGuilds(c.now())
 	for _, child := range c.family.children {
 		voiceGuilds += child.voice.countGuilds(c.now())
@@ -116,6 +117,9 @@ func (c *WorkerCopy) checkQuietWait(v *view) {
 		}
 		if waitsFor == "" && v.state.Rules >= fsm.RulesSharedWait {
 			report.Left = fsm.WaitLimit(max(leftMS, 0))
+			if longest == 0 { // nothing is used up, so the next parts mustn't be hurried
+				report.Left = recorded.Limit
+			}
 		}
 		w.call = c.host.propose(report)
 	}

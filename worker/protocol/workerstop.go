@@ -181,15 +181,14 @@ func (c *WorkerCopy) releaseSIGTERMs() {
 }
 
 // staysForOtherParts reports whether the process of a spread manager or of a part, which has finished its own events,
-// stays because another part's last events may call it. The other part's drain timeout bounds that.
+// stays because another part's last events may call it.
 func (c *WorkerCopy) staysForOtherParts(state *fsm.State) bool {
-	consumer := consumerOf(state, c.Ref)
-	me, isListed := consumer.Copy(c.ID)
+	_, isListed := consumerOf(state, c.Ref).Copy(c.ID)
 	if !isListed || c.isChild() || c.shutdown.isUnplanned() || c.processes.haveEnded() {
 		return false
 	}
-	mayBeCalled := me.IsManager || (consumer.IsPart() && consumer.EndsWithoutSuccessor(&me))
-	return mayBeCalled && state.Bot(c.Ref.Bot).AnyPartDrainsWithoutSuccessor()
+	b := state.Bot(c.Ref.Bot)
+	return b.AnyPartDrains() && b.WholeWorkerEnds()
 }
 
 // endProcesses tells the supervisor, once, to end the copy's processes.
