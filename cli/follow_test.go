@@ -63,8 +63,8 @@ func TestWatchSkipsOldValues(t *testing.T) {
 }
 
 func TestReshardIsFollowedThroughARestart(t *testing.T) {
-	node := scripted(saying(`{"from":1,"to":2}`), failing(http.StatusServiceUnavailable, "not_ready"),
-		saying(`{"from":2,"to":2}`))
+	node := scripted(failing(http.StatusNotFound, "not_found"), saying(`{"from":1,"to":2}`),
+		failing(http.StatusServiceUnavailable, "not_ready"), saying(`{"from":2,"to":2}`))
 	if code, out, errOut := runAgainst(t, node, "", "reshard", "--to", "2"); code != 0 ||
 		!strings.Contains(out, "has 2 shards") {
 		t.Errorf("%d %s%s", code, out, errOut)

@@ -34,6 +34,9 @@ func (a shardCommands) reshard() *cobra.Command {
 		if (req.To > 0) == req.Abort {
 			return usagef("reshard needs --to N or --abort")
 		}
+		if !req.Abort {
+			a.announceManagerShards(ctx, client, req.To)
+		}
 		got, err := client.Reshard(ctx, req)
 		if err == nil && got.VoiceCalls > 0 && got.To != got.From {
 			a.printf("resharding disconnects the bot's %s\n", plural.Of(got.VoiceCalls, "voice call"))
@@ -55,6 +58,20 @@ func (a shardCommands) reshard() *cobra.Command {
 		}
 		return a.followReshard(ctx, client, req)
 	})
+}
+
+// announceManagerShards says what resharding means for a worker's manager that has asked for the number of shards.
+func (a shardCommands) announceManagerShards(ctx context.Context, client *api.Client, to int) {
+	w, err := client.Worker().Status(ctx)
+	// The bot may have no worker. Any other failure is left for the request to reshard to report.
+	if err != nil || len(w.Parts) == 0 || w.ManagerShardsTold == 0 || w.ManagerShardsTold == to {
+		return
+	}
+	a.printf("The bot's manager has asked for the number of shards and got %d. After resharding it gets %d at its "+
+		"next start, also after a crash. With `totalShards: 'auto'` it then replaces all its processes.\n"+
+		"To choose the time, run `botnode restart` after resharding. To keep the processes as they are, "+
+		"set `totalShards: %d` in the manager before its next start.\n",
+		w.ManagerShardsTold, to, w.Parts[0].TotalShards)
 }
 
 // followReshard prints the progress until resharding is done.

@@ -75,6 +75,9 @@ type Worker struct {
 	Unserved string       `json:"unserved,omitempty"`
 	// NotSpread says why all parts run on one node although the setting worker_parts is set, or is "".
 	NotSpread string `json:"not_spread,omitempty"`
+	// ManagerShardsTold is the WorkerUsage.ShardsTold of the active process that has started the parts, or 0. A manager
+	// with `totalShards: 'auto'` asks at each start, and gets the bot's number of shards.
+	ManagerShardsTold int `json:"manager_shards_told,omitempty"`
 	// Intents is the bit set that the program asks for.
 	Intents uint64 `json:"intents"`
 	// Overlap says how the current copy will be replaced, or is being replaced, and OverlapWhy says why. Both are "" if
@@ -212,6 +215,9 @@ type WorkerUsage struct {
 	// RerunWaitingMS is the age of the oldest event that an earlier copy has left unfinished, and that waits for this
 	// one to begin it.
 	RerunWaitingMS int64 `json:"rerun_waiting_ms,omitempty"`
+	// ShardsTold is the number of shards that GET /gateway/bot has last recommended to the process, or 0 if it hasn't
+	// asked.
+	ShardsTold int `json:"shards_told,omitempty"`
 }
 
 // WorkerRestart is the answer to POST /v1/worker/restart, /v1/worker/stop and /v1/worker/resume.

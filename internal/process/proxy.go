@@ -67,7 +67,7 @@ func (p *Process) workerUsage() status.CopyUsage {
 		all[id] = api.WorkerUsage{
 			UptimeS: int64(u.Age.Seconds()), Processes: u.Processes,
 			MemoryBytes: u.MemoryBytes, CPUPercent: u.CPUPercent, EventsWaitFor: u.EventsWaitFor,
-			RerunWaitingMS: u.RerunWaiting.Milliseconds(),
+			RerunWaitingMS: u.RerunWaiting.Milliseconds(), ShardsTold: u.ShardsTold,
 		}
 	}
 	return all

@@ -4,6 +4,7 @@ import (
 	"strconv"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
 )
 
 // CopyUsage has a node's measurements of the workers' copies that it serves, by the copy's id.
@@ -19,6 +20,9 @@ func AddUsage(w *api.Worker, reports map[string]Report) {
 		if usage, known := reports[c.Node].Copies[id]; known {
 			w.Copies[i].Usage = &usage
 			w.WaitingMS = max(w.WaitingMS, usage.RerunWaitingMS)
+			if isManager := len(w.Parts) > 0 && c.Part == ""; isManager && c.State == fsm.CopyActive.String() {
+				w.ManagerShardsTold = usage.ShardsTold
+			}
 		}
 	}
 }

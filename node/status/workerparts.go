@@ -144,3 +144,18 @@ func (f *finder) partsDown(w *api.Worker) bool {
 	f.add("worker_down", hint, "%s", message)
 	return true
 }
+
+// managerShards notes that a manager would get another number of shards at its next start. The node knows that the
+// manager has asked for the number, but not what it has done with the answer.
+func (f *finder) managerShards(b *api.Bot) {
+	told := b.Worker.ManagerShardsTold
+	if told == 0 || b.Layout == 0 || told == int(b.Layout) {
+		return
+	}
+	total := b.Worker.Parts[0].TotalShards
+	f.note("worker_shards_change",
+		fmt.Sprintf("to choose the time, run `botnode restart`; to keep the processes as they are, "+
+			"set `totalShards: %d` in the manager before its next start", total),
+		"the manager of bot %s has asked for the number of shards and got %d, but gets %d at its next start, "+
+			"also after a crash; with `totalShards: 'auto'` it then replaces all its processes", b.Name, told, b.Layout)
+}

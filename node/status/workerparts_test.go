@@ -1,6 +1,7 @@
 package status
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -43,4 +44,30 @@ func TestPlannedRestartOfAManagerIsNoOutage(t *testing.T) {
 	wantState(api.WorkerReplacing, offer(2), &fsm.RestartConsumer{ConsumerRef: main, Version: 1},
 		&fsm.UpdateCopy{ConsumerRef: main, ID: 1, State: fsm.CopyGone})
 	wantState(api.WorkerReplacing, childOf(2))
+}
+
+func TestNoteOfAManagersNextShards(t *testing.T) {
+	parts := []api.WorkerPart{{Name: "0", TotalShards: 2}}
+	manager := api.WorkerCopy{ID: "a", Node: "joe", State: "active"}
+	child := api.WorkerCopy{ID: "b", Node: "joe", State: "active", Part: "0"}
+	for name, tt := range map[string]struct {
+		parts   []api.WorkerPart
+		told    int
+		isNoted bool
+	}{
+		"the bot has grown":               {parts, 2, true},
+		"the manager has the new number":  {parts, 4, false},
+		"the manager names its own total": {parts, 0, false},
+		"one process":                     {nil, 2, false},
+	} {
+		w := &api.Worker{State: api.WorkerActive, Parts: tt.parts, Copies: []api.WorkerCopy{manager, child}}
+		// Each client of discord.js asks at its login, whatever its shards are.
+		AddUsage(w, map[string]Report{"joe": {Copies: CopyUsage{0xa: {ShardsTold: tt.told}, 0xb: {ShardsTold: 1}}}})
+		f := finder{Facts: Facts{Status: &api.Status{}}}
+		f.worker(&api.Bot{Name: "b", Layout: 4, Worker: w})
+		_, text := codesAndText(f.notes)
+		if len(f.out) > 0 || (len(f.notes) > 0) != tt.isNoted || strings.Contains(text, "2, but gets 4") != tt.isNoted {
+			t.Errorf("%s: problems %+v, notes %+v", name, f.out, f.notes)
+		}
+	}
 }

@@ -59,6 +59,7 @@ func (f *finder) worker(b *api.Bot) {
 	f.stateFiles(w)
 	f.differentCode(w)
 	f.secondProcess(w)
+	f.managerShards(b)
 	lacks := discord.Intents(w.Intents&^f.Configs[b.Name].Intents) & discord.IntentsAll
 	if lacks != 0 && w.Node != "" {
 		f.add("missing_intents", "run `botnode worker restart` to add the intents back",

@@ -39,6 +39,9 @@ func (h *Handler) serveGatewayRoute(w http.ResponseWriter, r *http.Request, path
 				shards = max(shards, int(b.Layout))
 			}
 		})
+		if c.Copy != 0 && h.o.Workers != nil {
+			h.o.Workers.NoteShardsTold(c.Client, shards)
+		}
 		answer["shards"] = shards
 		answer["session_start_limit"] = map[string]int{
 			"total": max(starts, shards), "remaining": max(starts, shards), "reset_after": 0,

@@ -3,6 +3,7 @@ package api
 import (
 	"net/http"
 
+	"github.com/botnode/botnode/proxy/clients"
 	"github.com/botnode/botnode/worker/controller"
 )
 
@@ -10,6 +11,8 @@ import (
 // controller.Host implements it.
 type Workers interface {
 	Send(r controller.Request) (*http.Response, error)
+	// NoteShardsTold records the number of shards that Get Gateway Bot has recommended to a worker's copy.
+	NoteShardsTold(client clients.Client, shards int)
 }
 
 // roundTrip sends a request through Options.Workers, or straight to Discord if that is nil.

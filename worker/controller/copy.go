@@ -60,6 +60,8 @@ type Copy struct {
 	haltedAt time.Time
 	addedAt  time.Time
 	usage    link.Usage // zero until the supervisor has measured the copy
+	// shardsTold is Usage.ShardsTold.
+	shardsTold int
 }
 
 // NoteLogin records that the copy's program has sent an IDENTIFY, which may have to wait for the bot's sessions.

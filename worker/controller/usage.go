@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/proxy/clients"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -15,6 +16,15 @@ type Usage struct {
 	EventsWaitFor string
 	// RerunWaiting is the age of the result of protocol.WorkerCopy.OldestWaitingRerun, or 0.
 	RerunWaiting time.Duration
+	// ShardsTold is the number of shards in the last answer to the copy's Get Gateway Bot, or 0 if it hasn't asked.
+	ShardsTold int
+}
+
+// NoteShardsTold records the answer to a client's Get Gateway Bot, if the client is a worker's copy.
+func (h *Host) NoteShardsTold(client clients.Client, shards int) {
+	if c := h.Copy(client); c != nil {
+		h.locked(func() { c.shardsTold = shards })
+	}
 }
 
 // noteUsage keeps the measurements in a supervisor's beat.
@@ -36,7 +46,7 @@ func (h *Host) Usage() map[uint64]Usage {
 	all := make(map[uint64]Usage)
 	for id, c := range h.copies {
 		if c.worker != nil {
-			all[id] = Usage{c.usage, time.Since(c.addedAt), c.worker.EventsWaitFor(), c.rerunWaiting()}
+			all[id] = Usage{c.usage, time.Since(c.addedAt), c.worker.EventsWaitFor(), c.rerunWaiting(), c.shardsTold}
 		}
 	}
 	return all

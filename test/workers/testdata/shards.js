@@ -1,6 +1,6 @@
-// The manager of shard.js, with TOTAL shards, or one more in the version "one-more-shard". With the argument "hybrid"
-// it is discord-hybrid-sharding's, and gives each process two shards. It has a port, as the managers of real bots have
-// for their statistics.
+// The manager of shard.js, with TOTAL shards, or one more in the version "one-more-shard". TOTAL may be "auto". With
+// the argument "hybrid" it is discord-hybrid-sharding's, and gives each process two shards. It has a port, as the
+// managers of real bots have for their statistics.
 'use strict';
 
 const fs = require('node:fs');
@@ -9,7 +9,7 @@ const http = require('node:http');
 const { CALLS, DISCORD_TOKEN: token, PORT, TOTAL } = process.env;
 const file = `${__dirname}/shard.js`;
 const version = fs.existsSync(`${__dirname}/version.js`) ? require('./version.js') : '';
-const totalShards = Number(TOTAL) + (version === 'one-more-shard' ? 1 : 0);
+const totalShards = TOTAL === 'auto' ? TOTAL : Number(TOTAL) + (version === 'one-more-shard' ? 1 : 0);
 
 function serve(manager, event, renew) {
   manager.on(event, (child) => {
