@@ -7,7 +7,8 @@ import (
 	"time"
 )
 
-// failureLastsFor is how long a route counts as failing after its last failure, if no request follows.
+// failureLastsFor is how long a route counts as failing after its last failure, if no request follows. The time that
+// the failed try has taken is added, since the next try may take as long.
 const failureLastsFor = 20 * time.Second
 
 // Failing describes a route on which all recent tries have failed.
@@ -16,33 +17,41 @@ type Failing struct {
 	Status      int
 	Tries       int
 	First, Last time.Time
+	expires     time.Time
 }
 
-// failures has the routes whose last try has failed, by Route.Key. They are only reported, and stop no request.
+// failures has the failed tries of each route since its last success, by Route.Key. They are only reported, and stop no
+// request. After a success, an entry has only the time of that success, in Last.
 type failures struct {
 	mu      sync.Mutex
 	byRoute map[string]Failing
 }
 
-// note records the result of a try. status is 0 if Discord hasn't answered.
-func (fs *failures) note(route string, status int, now time.Time) {
+// note records the result of a try that has just ended. status is 0 if Discord hasn't answered.
+func (fs *failures) note(route string, status int, sent time.Time) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
-	hasFailed := status == 0 || status == http.StatusTooManyRequests || status >= http.StatusInternalServerError
-	if !hasFailed {
-		delete(fs.byRoute, route)
-		return
-	}
 	if fs.byRoute == nil || len(fs.byRoute) >= maxRoutes {
 		fs.byRoute = map[string]Failing{}
 	}
+	now := time.Now()
+	hasFailed := status == 0 || status == http.StatusTooManyRequests || status >= http.StatusInternalServerError
+	if !hasFailed {
+		fs.byRoute[route] = Failing{Last: now}
+		return
+	}
 	f := fs.byRoute[route]
-	if now.Sub(f.Last) > failureLastsFor {
-		f = Failing{First: now}
+	if now.After(f.expires) {
+		f.Tries = 0
+		f.First = sent
+		if f.Last.After(sent) { // another try has succeeded meanwhile
+			f.First = f.Last
+		}
 	}
 	f.Status = status
 	f.Tries++
 	f.Last = now
+	f.expires = now.Add(now.Sub(sent) + failureLastsFor)
 	fs.byRoute[route] = f
 }
 
@@ -52,7 +61,7 @@ func (t *RoundTripper) Failing(least time.Duration) map[string]Failing {
 	defer t.failures.mu.Unlock()
 	routes := maps.Clone(t.failures.byRoute)
 	maps.DeleteFunc(routes, func(_ string, f Failing) bool {
-		return f.Last.Sub(f.First) < least || time.Since(f.Last) > failureLastsFor
+		return f.Last.Sub(f.First) < least || time.Now().After(f.expires)
 	})
 	return routes
 }

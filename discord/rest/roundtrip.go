@@ -316,10 +316,10 @@ func (c *call) send(waited time.Duration) (*http.Response, error) {
 	sent := time.Now()
 	res, err := c.t.transmitInTime(c.out)
 	if callerHasLeft := errors.Is(err, context.Canceled); err != nil && !callerHasLeft {
-		c.t.failures.note(c.route.Key, 0, time.Now())
+		c.t.failures.note(c.route.Key, 0, sent)
 	}
 	if err == nil {
-		c.t.failures.note(c.route.Key, res.StatusCode, time.Now())
+		c.t.failures.note(c.route.Key, res.StatusCode, sent)
 		c.t.used.Store(int64(time.Since(c.t.start)))
 		c.t.measure(c.out, res, time.Since(sent))
 	}

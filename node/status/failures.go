@@ -28,8 +28,8 @@ func FailureProblems(node string, failing map[string]map[string]rest.Failing) (p
 			}
 			problems = append(problems, api.Problem{
 				Code: "requests_failing", Hint: hint,
-				Message: fmt.Sprintf("bot %s: on node %s all %d tries of %s have failed for %v: %s",
-					bot, node, f.Tries, route, f.Last.Sub(f.First).Truncate(time.Second), result),
+				Message: fmt.Sprintf("bot %s: on node %s each try of %s has failed for %v (%d so far): %s",
+					bot, node, route, f.Last.Sub(f.First).Truncate(time.Second), f.Tries, result),
 			})
 		}
 	}
