@@ -28,8 +28,8 @@ func WithTryTimeout(ctx context.Context, d time.Duration) context.Context {
 	return context.WithValue(ctx, tryTimeoutKey, d)
 }
 
-// transmitInTime is transmit within the time of WithTryTimeout. That time ends with the response's header, since a
-// caller may be slow to read the body.
+// transmitInTime is transmit within the time of WithTryTimeout. That time applies to the response's header, and anew
+// to each read of the body, since a caller may be slow to read.
 func (t *RoundTripper) transmitInTime(req *http.Request) (*http.Response, error) {
 	timeout, ok := req.Context().Value(tryTimeoutKey).(time.Duration)
 	if !ok {
@@ -45,18 +45,30 @@ func (t *RoundTripper) transmitInTime(req *http.Request) (*http.Response, error)
 		cancel()
 		return nil, err
 	}
-	res.Body = cancelOnClose{res.Body, cancel}
+	res.Body = &timedBody{ReadCloser: res.Body, timeout: timeout, timer: timer, cancel: cancel}
 	return res, nil
 }
 
-// cancelOnClose is a response's body that releases its request's context.
-type cancelOnClose struct {
+// timedBody is a response's body whose request is canceled when a read takes too long, or when the body is closed.
+type timedBody struct {
 	io.ReadCloser
-	cancel context.CancelFunc
+	timeout time.Duration
+	timer   *time.Timer // calls cancel; it runs only during a read
+	cancel  context.CancelFunc
+}
+
+// Read implements io.Reader.
+func (b *timedBody) Read(p []byte) (int, error) {
+	b.timer.Reset(b.timeout)
+	n, err := b.ReadCloser.Read(p)
+	if hasTimedOut := !b.timer.Stop(); hasTimedOut && errors.Is(err, context.Canceled) {
+		err = context.DeadlineExceeded
+	}
+	return n, err
 }
 
 // Close implements io.Closer.
-func (b cancelOnClose) Close() error {
+func (b *timedBody) Close() error {
 	defer b.cancel()
 	return b.ReadCloser.Close()
 }

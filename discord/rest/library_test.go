@@ -80,3 +80,51 @@ func TestTryTimeoutLeavesOutTheWaitForALimit(t *testing.T) {
 		}
 	})
 }
+
+// stalling is a reply whose body stalls after its first byte.
+func stalling(code int) func(*http.Request) (*http.Response, error) {
+	return func(r *http.Request) (*http.Response, error) {
+		rest, w := io.Pipe()
+		context.AfterFunc(r.Context(), func() { w.CloseWithError(r.Context().Err()) })
+		res := reply(r, code, nil)
+		res.Body = io.NopCloser(io.MultiReader(strings.NewReader("{"), rest))
+		return res, nil
+	}
+}
+
+// The node itself reads the body of a 429, while the request has its slot in the bucket.
+func TestTryTimeoutEndsABodyThatStalls(t *testing.T) {
+	for _, code := range []int{http.StatusOK, http.StatusTooManyRequests} {
+		simtest.Sub(t, http.StatusText(code), func(t *testing.T) {
+			rt, _ := scripted(t, Options{}, stalling(code))
+			ctx, cancel := context.WithTimeout(ofWorker(t), time.Hour)
+			defer cancel()
+			begun := time.Now()
+			got, err := send(WithTryTimeout(ctx, time.Second), rt, "GET", "/channels/1", "")
+			isCutOff := errors.Is(err, context.DeadlineExceeded)
+			if got != code || isCutOff != (code == http.StatusOK) || time.Since(begun) != time.Second {
+				t.Errorf("%d, %v after %v", got, err, time.Since(begun))
+			}
+		})
+	}
+}
+
+func TestTryTimeoutLeavesOutASlowCaller(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		rt, s := scripted(t, Options{}, stalling(http.StatusOK))
+		req, _ := http.NewRequestWithContext(WithTryTimeout(ofWorker(t), time.Second), "GET", "/channels/1", nil)
+		res, err := rt.RoundTrip(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer res.Body.Close()
+		<-time.After(time.Minute)
+		_, _ = res.Body.Read(make([]byte, 1))
+		<-time.After(time.Minute)
+		defer time.AfterFunc(time.Hour, func() { _ = res.Body.Close() }).Stop()
+		_, _ = io.ReadAll(res.Body)
+		if took := time.Since(s.at[0]); took != 2*time.Minute+time.Second {
+			t.Errorf("the request has ended after %v", took)
+		}
+	})
+}
