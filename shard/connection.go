@@ -88,7 +88,13 @@ func (ol *ownerLoop) dial(a protocol.Dial) {
 				ol.log.Warn("failed to connect to the gateway; retrying",
 					zap.String("code", "gateway_unreachable"), zap.Error(err))
 			}
-			s.push(protocol.Closed{Conn: a.Conn, Verdict: discord.VerdictResume})
+			closed := protocol.Closed{Conn: a.Conn, Verdict: discord.VerdictResume}
+			var refusal *gateway.RefusedError
+			if errors.As(err, &refusal) {
+				closed.Refused = true
+				closed.RetryAfter = refusal.RetryAfter
+			}
+			s.push(closed)
 			return
 		}
 		l.conn.Store(c)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"strconv"
 	"time"
 
 	"github.com/gorilla/websocket"
@@ -100,8 +101,23 @@ func handshakeError(ctx context.Context, resp *http.Response, err error) error {
 	if ctx.Err() != nil {
 		return fmt.Errorf("gateway handshake: %w", ctx.Err())
 	}
-	if resp != nil {
-		return fmt.Errorf("gateway handshake: http status %d: %w", resp.StatusCode, err)
+	if resp == nil {
+		return fmt.Errorf("gateway handshake: %w", err)
 	}
-	return fmt.Errorf("gateway handshake: %w", err)
+	err = fmt.Errorf("gateway handshake: http status %d: %w", resp.StatusCode, err)
+	if resp.StatusCode != http.StatusTooManyRequests && resp.StatusCode != http.StatusForbidden {
+		return err
+	}
+	seconds, _ := strconv.ParseUint(resp.Header.Get("Retry-After"), 10, 32) // 0 unless it is a number
+	return &RefusedError{error: err, RetryAfter: time.Duration(seconds) * time.Second}
 }
+
+// RefusedError is the error of Dial if the handshake was answered with 429 or 403.
+type RefusedError struct {
+	error
+	// RetryAfter is the wait that the answer has asked for, or 0.
+	RetryAfter time.Duration
+}
+
+// Unwrap returns the handshake's error.
+func (e *RefusedError) Unwrap() error { return e.error }

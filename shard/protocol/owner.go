@@ -132,6 +132,7 @@ type Owner struct {
 	propSeq        uint64
 	failures       int  // consecutive failed dials and sessions
 	retryAt        Time // the earliest time of the next dial
+	wasRefused     bool // retryAt follows from a handshake that was refused
 	earlyLossAt    Time // when a session was lost right after its RESUME or IDENTIFY
 	resumeFailures resumeFailures
 	contest        contest
@@ -406,8 +407,9 @@ func (o *Owner) retryProposals(now Time) {
 	}
 }
 
-// handleClose handles the end of the connection; v says what that means for the session.
-func (o *Owner) handleClose(now Time, v discord.Verdict) {
+// handleClose handles the end of the connection.
+func (o *Owner) handleClose(now Time, in Closed) {
+	v := in.Verdict
 	if o.speculative && o.conn.epoch > o.view.Epoch {
 		// This node only guessed that it would get the shard. That is worth one dial, which doesn't count as a failure.
 		o.preparedEpoch = 0
@@ -420,9 +422,9 @@ func (o *Owner) handleClose(now Time, v discord.Verdict) {
 	if o.conn.bound && now < o.conn.since+o.Timing.Fresh {
 		o.earlyLossAt = now
 	}
-	least := time.Duration(0)
+	least := o.askedWait(in)
 	if v == discord.VerdictResume {
-		least = o.recordInterruption(now)
+		least = max(least, o.recordInterruption(now))
 	}
 	switch {
 	case v == discord.VerdictNewSession:
@@ -434,7 +436,8 @@ func (o *Owner) handleClose(now Time, v discord.Verdict) {
 	}
 	o.failures++
 	wait := o.backoff()
-	if dialHasFailed && wait > longestRedialWait {
+	o.wasRefused = in.Refused
+	if dialHasFailed && !in.Refused && wait > longestRedialWait {
 		wait = longestRedialWait/2 + time.Duration(o.Rand()*float64(longestRedialWait/2))
 	}
 	o.retryAt = now + max(wait, least)
@@ -448,8 +451,13 @@ func (o *Owner) handleClose(now Time, v discord.Verdict) {
 }
 
 // longestRedialWait bounds the wait after a failed dial, which spends none of Discord's allowances. The bot stays down
-// for that long after an outage has ended.
+// for that long after an outage has ended. It doesn't apply to a refused handshake, since more of those may prolong a
+// ban.
 const longestRedialWait = 3 * time.Second
+
+// askedWait returns the wait that a refused handshake has asked for. It is bounded, since a ban may name hours, and end
+// earlier.
+func (o *Owner) askedWait(in Closed) time.Duration { return min(in.RetryAfter, o.Timing.Pause) }
 
 // backoff grows with consecutive failures. The first retry is immediate, since a cut connection can usually be
 // resumed at once.

@@ -58,6 +58,10 @@ type (
 		// intents that the application lacks according to its flags, if the flags could be read.
 		Disallowed bool
 		Denied     discord.Intents
+		// Refused says that the handshake was answered with 429 or 403. RetryAfter is the wait that the answer has
+		// asked for, or 0.
+		Refused    bool
+		RetryAfter time.Duration
 	}
 	// Answered reports the outcome of a proposal. Unknown means that the outcome isn't known; TooLarge means that the
 	// log has not accepted the proposal and never will.
@@ -196,9 +200,10 @@ func (in Applied) step(o *Owner, now Time) {
 		Restart{}.step(o, now)
 		o.next.retryAt = min(o.next.retryAt, now)
 	}
-	if old.Epoch != in.View.Epoch && o.contest.wait > 0 {
+	if old.Epoch != in.View.Epoch && (o.contest.wait > 0 || o.wasRefused) {
 		// The wait was for an earlier ownership.
 		o.contest.wait = 0
+		o.wasRefused = false
 		o.retryAt = now
 	}
 	if old.Announced != in.View.Announced {
@@ -345,7 +350,7 @@ func (in Closed) step(o *Owner, now Time) {
 		if o.withholdIntents(in, &o.conn) {
 			in.Verdict = discord.VerdictNewSession
 		}
-		o.handleClose(now, in.Verdict)
+		o.handleClose(now, in)
 	}
 }
 

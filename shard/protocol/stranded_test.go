@@ -173,6 +173,19 @@ func TestOwnerDialsSoonAfterALongOutage(t *testing.T) {
 	}
 }
 
+// The leader learns that a new owner is refused only if that owner dials.
+func TestRefusedNodeDialsWhenItGetsTheShard(t *testing.T) {
+	b := newOwnerBench(t)
+	b.apply(func(v *View) { v.Owner = nodeB })
+	b.step(Announced{Epoch: 6})
+	b.step(Closed{Conn: b.conn(), Verdict: discord.VerdictResume, Refused: true, RetryAfter: time.Hour})
+	b.now += time.Minute
+	b.want(b.step(Announced{Epoch: 6}), "")
+	if b.apply(func(v *View) { v.Epoch, v.Owner = 6, nodeA }); b.o.Phase() != Dialing {
+		t.Error(b.o.Phase())
+	}
+}
+
 // strandedBench has as many shards as nodes, one with a session on each.
 func strandedBench(t *testing.T, nodes ...string) *leaderBench {
 	b := newLeaderBench(t, uint32(len(nodes)), nodes...)

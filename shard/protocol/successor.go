@@ -192,6 +192,7 @@ func (o *Owner) stepSuccessor(now Time, in Input) bool {
 		// If Discord has refused an intent, the next try may do without it, and needn't wait for refusedWait.
 		again := n.to != o.Shard && o.withholdIntents(in, &n.conn)
 		o.resetSuccessor(now, true)
+		n.retryAt = max(n.retryAt, now+o.askedWait(in))
 		if in.Verdict == discord.VerdictFatal && !again {
 			n.retryAt = now + refusedWait
 		}

@@ -267,3 +267,16 @@ func TestSuccessorComparesEntitlements(t *testing.T) {
 		t.Errorf("the new session brings it once more: %+v", cut)
 	}
 }
+
+func TestSuccessorWaitsAsItsRefusalAsks(t *testing.T) {
+	b := newOwnerBench(t)
+	b.live()
+	b.read(11)
+	b.apply(func(v *View) { v.C = 11 })
+	b.want(b.apply(func(v *View) { v.Successor = ownerShard }), "Dial()")
+	b.step(Closed{Conn: b.next(), Verdict: discord.VerdictResume, Refused: true, RetryAfter: time.Minute})
+	b.now += time.Minute - time.Second
+	b.want(b.step(Tick{}), "")
+	b.now += time.Second
+	b.want(b.step(Tick{}), "Dial()")
+}

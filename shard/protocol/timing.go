@@ -32,7 +32,8 @@ type Timing struct {
 	Ready time.Duration
 	// Late is how long the owner waits for READY before it reports that READY is late.
 	Late time.Duration
-	// Pause is the longest wait between two session starts of a bot that gets no sessions.
+	// Pause is the longest wait between two session starts of a bot that gets no sessions, and after a refused
+	// handshake.
 	Pause time.Duration
 	// Apart is the most that one session of a shard may lag behind another.
 	Apart time.Duration
@@ -44,7 +45,7 @@ type Timing struct {
 	// Forgotten is how long Discord may reject RESUMEs, without saying that the session has ended, before the session
 	// counts as lost. During an outage Discord rejects good sessions, too.
 	Forgotten time.Duration
-	// BackoffMax bounds the wait between two connections that Discord accepts, and then ends.
+	// BackoffMax bounds the wait between two connections that Discord refuses, or accepts and then ends.
 	BackoffMax time.Duration
 	// Full is the wait before reconnecting when a connection ended while the backlog was full. Until there is room, a
 	// new connection wouldn't be read either and would end just as soon.
