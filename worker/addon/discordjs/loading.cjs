@@ -23,6 +23,18 @@ const LOGIN_MS = 60_000;
 /** @type {Start | undefined} is undefined while no start is being watched */
 let start;
 
+/**
+ * Returns a pending operation that isn't too old to count.
+ * @param {Work} work
+ * @param {number} now
+ */
+function findAwaited(work, now) {
+  for (const operation of work.pending()) {
+    if (now - operation.askedAt < PATIENCE_MS) return operation;
+  }
+  return undefined;
+}
+
 /** The program's start, while it is being watched. */
 class Start {
   /** The work that the ready listeners have begun, and the work that the rest of the program has. */
@@ -45,8 +57,7 @@ class Start {
   /** Reports whether the program waits for an answer or a short timer, or has just had an answer. */
   isAtWork() {
     const now = performance.now();
-    const waits = [...this.rest.pending()].some(({ askedAt }) => now - askedAt < PATIENCE_MS);
-    return waits || now - this.rest.lastInputAt < POLL_MS;
+    return Boolean(findAwaited(this.rest, now)) || now - this.rest.lastInputAt < POLL_MS;
   }
 
   /** Stops watching the start and frees its memory, unless whenLoaded is waiting. */
@@ -96,9 +107,9 @@ class Wait {
    * @param {number} now
    */
   #isBusy(work, now) {
-    for (const { what, askedAt } of work.pending()) {
-      if (now - askedAt >= PATIENCE_MS) continue;
-      this.#reason = what;
+    const awaited = findAwaited(work, now);
+    if (awaited) {
+      this.#reason = awaited.what;
       return true;
     }
     const silentSince = work.isIdle() ? work.lastInputAt : work.lastActiveAt;
