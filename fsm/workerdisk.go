@@ -50,10 +50,9 @@ func (c *ReportDisk) apply(s *State) Result {
 	})
 }
 
-// WrittenFiles returns the state files that the program has written, and would lack on any other node. The program only
-// reads .env.
+// WrittenFiles returns the state files that the program has written, and would lack on any other node.
 func (f *Folder) WrittenFiles() []string {
-	return slices.DeleteFunc(slices.Clone(f.StateFiles), func(path string) bool { return path == ".env" })
+	return slices.DeleteFunc(slices.Clone(f.StateFiles), func(path string) bool { return path == DotEnv })
 }
 
 // leavesFullDisk reports whether a copy has to run elsewhere because its node's disk is full. It stays if the program

@@ -36,6 +36,9 @@ type WorkerNode struct {
 	hasFailedToTakeOver bool
 }
 
+// DotEnv is the one state file that the program only reads.
+const DotEnv = ".env"
+
 // Folder is what a node has found in the folder where its worker runs.
 type Folder struct {
 	// Code is a hash of the code that was copied into the folder by hand, or "".

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/fileset"
 )
 
@@ -47,11 +48,11 @@ func (f *finder) files(w *api.Worker) {
 func (f *finder) stateFiles(w *api.Worker) {
 	var paths, nodes []string
 	// The bot only reads .env, so nothing is lost with a machine if the owner has put one on each.
-	lacksDotEnv := func(folder api.WorkerFolder) bool { return !slices.Contains(folder.StateFiles, ".env") }
+	lacksDotEnv := func(folder api.WorkerFolder) bool { return !slices.Contains(folder.StateFiles, fsm.DotEnv) }
 	allHaveDotEnv := !slices.ContainsFunc(w.Folders, lacksDotEnv)
 	for _, folder := range w.Folders {
 		own := slices.DeleteFunc(slices.Clone(folder.StateFiles), func(path string) bool {
-			return path == ".env" && allHaveDotEnv
+			return path == fsm.DotEnv && allHaveDotEnv
 		})
 		if len(own) > 0 {
 			paths = append(paths, own...)

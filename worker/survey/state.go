@@ -24,7 +24,6 @@ const (
 	copyWindow = 2 * time.Second
 	// ProvenFile is a file in the node's data directory. It lists the state files that the program is known to write.
 	ProvenFile = "state-files.json"
-	dotEnv     = ".env"
 	// maxLogged bounds the log of a bot that keeps making new files.
 	maxLogged = 1000
 )
@@ -50,7 +49,7 @@ func (s *Survey) look(now situation) (found fsm.Folder) {
 	}
 	found.StateFiles = append(found.StateFiles, s.ofReleases(now.release)...)
 	if now.release != 0 && s.hasOwnDotEnv() {
-		found.StateFiles = append(found.StateFiles, dotEnv)
+		found.StateFiles = append(found.StateFiles, fsm.DotEnv)
 	}
 	slices.Sort(found.StateFiles)
 	found.StateFiles = summarize(slices.Compact(found.StateFiles), fsm.MaxStateFiles)
@@ -60,8 +59,8 @@ func (s *Survey) look(now situation) (found fsm.Folder) {
 // hasOwnDotEnv reports whether the node's working directory has a .env that isn't replicated. The bot doesn't write
 // that file, but a node without it would run the bot without its settings, often with no error.
 func (s *Survey) hasOwnDotEnv() bool {
-	_, err := os.Stat(filepath.Join(s.o.Home, dotEnv))
-	return err == nil && !fileset.Covers(s.o.Replicated(), dotEnv)
+	_, err := os.Stat(filepath.Join(s.o.Home, fsm.DotEnv))
+	return err == nil && !fileset.Covers(s.o.Replicated(), fsm.DotEnv)
 }
 
 // ofReleases returns the state files among those that the bot has written while it ran in releases. If such a file
