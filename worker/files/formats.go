@@ -122,8 +122,12 @@ func isCutOffByDisk(file *fileset.File, old fileset.Contents, at string) bool {
 	if !known || !space.IsFull() {
 		return false
 	}
-	ranOutOfBlocks := file.Size()%diskBlock == 0 && (space.Free == 0 || file.Size() == 0)
-	return isTorn(file, old) || isUnfinishedJSON(file) || (ranOutOfBlocks && !isJSON(file.Contents))
+	if isTorn(file, old) || isUnfinishedJSON(file) {
+		return true
+	}
+	isEmpty := file.Size() == 0
+	endsWithLastFreeBlock := space.Free == 0 && file.Size()%diskBlock == 0
+	return (isEmpty || endsWithLastFreeBlock) && !isJSON(file.Contents)
 }
 
 // isJSONLines reports whether b is one JSON value, or has one on each line.
