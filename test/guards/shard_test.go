@@ -20,7 +20,7 @@ func shardGuards() []guard {
 		},
 		{
 			name: "fencing/owner", protects: "A node that sees another epoch lets go of its connection, whoever is the owner now.",
-			file: "shard/protocol/owner.go",
+			file: "shard/protocol/owner_fence.go",
 			cut:  "case c.gen != o.view.Generation, o.view.Epoch > c.epoch, c.bound && !o.Mine():",
 			with: "case c.gen != o.view.Generation, c.bound && !o.Mine():",
 			test: "TestOwnerIsFenced",
