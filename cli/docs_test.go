@@ -288,7 +288,7 @@ func TestCommands(t *testing.T) {
 
 var (
 	logCode     = regexp.MustCompile(`(?:"code", |\bwhy\()"([^"]+)"`)
-	problemCode = regexp.MustCompile(`(?:\badd\(|\bf\.note\(|\bCode:\s+)"([a-z_]+)",\s`)
+	problemCode = regexp.MustCompile(`(?:\badd\(|\bf\.note\(|\bCode:\s+|\bproblem\.Code = )"([a-z_]+)"(?:,\s|\n)`)
 	documented  = regexp.MustCompile("(?m)^\\| `([^`]+)` \\|")
 )
 

@@ -2,8 +2,6 @@ package status
 
 import (
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
@@ -26,20 +24,16 @@ var delayHints = map[rest.Cause]string{
 }
 
 // DelayProblems says what requests have waited for inside a node for LongDelay. delayed has them by bot.
-func DelayProblems(node string, delayed map[string]map[rest.Cause]rest.Delayed) (problems []api.Problem) {
-	for _, bot := range slices.Sorted(maps.Keys(delayed)) {
-		for _, cause := range slices.Sorted(maps.Keys(delayed[bot])) {
-			d := delayed[bot][cause]
-			p := api.Problem{
-				Code: "requests_wait", Hint: delayHints[cause],
-				Message: fmt.Sprintf("bot %s has %s waiting on node %s for %s; the oldest, %s, has waited %v",
-					bot, plural.Of(d.Requests, "request"), node, cause, d.Route, d.Longest.Truncate(time.Second)),
-			}
-			if cause == rest.ForLimit {
-				p = api.Problem{Code: "requests_rate_limited", Hint: p.Hint, Message: p.Message}
-			}
-			problems = append(problems, p)
+func DelayProblems(node string, delayed map[string]map[rest.Cause]rest.Delayed) []api.Problem {
+	return problemsByBot(delayed, func(bot string, cause rest.Cause, d rest.Delayed) api.Problem {
+		problem := api.Problem{
+			Code: "requests_wait", Hint: delayHints[cause],
+			Message: fmt.Sprintf("bot %s has %s waiting on node %s for %s; the oldest, %s, has waited %v",
+				bot, plural.Of(d.Requests, "request"), node, cause, d.Route, d.Longest.Truncate(time.Second)),
 		}
-	}
-	return problems
+		if cause == rest.ForLimit {
+			problem.Code = "requests_rate_limited"
+		}
+		return problem
+	})
 }

@@ -3,6 +3,7 @@ package status
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -64,6 +65,18 @@ func (f *finder) add(code, hint, format string, args ...any) {
 // note adds something that follows from the owner's choice, and so is no problem.
 func (f *finder) note(code, hint, format string, args ...any) {
 	f.notes = append(f.notes, api.Problem{Code: code, Message: fmt.Sprintf(format, args...), Hint: hint})
+}
+
+// problemsByBot returns a problem for each of a node's facts, ordered by their bots and keys.
+func problemsByBot[K ~string, V any](
+	facts map[string]map[K]V, describe func(bot string, key K, fact V) api.Problem,
+) (problems []api.Problem) {
+	for _, bot := range slices.Sorted(maps.Keys(facts)) {
+		for _, key := range slices.Sorted(maps.Keys(facts[bot])) {
+			problems = append(problems, describe(bot, key, facts[bot][key]))
+		}
+	}
+	return problems
 }
 
 // Problems lists what an operator should know, the worst first, and the notes, which need no action.
