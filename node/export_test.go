@@ -10,6 +10,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/node/keys"
+	"github.com/botnode/botnode/transport"
 	"github.com/botnode/botnode/trust"
 )
 
@@ -28,6 +29,19 @@ func (n *Node) TakeSnapshot(ctx context.Context) error { return n.raft.Load().Sn
 // Ask calls the node at addr, over the connection that stands if there is one.
 func (n *Node) Ask(ctx context.Context, addr string) error {
 	_, err := n.peers.AskReport(ctx, addr)
+	return err
+}
+
+// StopForwarding makes the node answer as a version that can't pass requests on.
+func (n *Node) StopForwarding() {
+	n.transport.Handle(methodForward, func(context.Context, transport.Peer, []byte) ([]byte, error) {
+		return nil, &transport.RemoteError{Code: transport.CodeUnknownMethod}
+	})
+}
+
+// CallForward sends an encoded request to the node at addr, which is to pass it on.
+func (n *Node) CallForward(ctx context.Context, addr, request string) error {
+	_, err := n.transport.Call(ctx, addr, methodForward, []byte(request))
 	return err
 }
 

@@ -96,8 +96,9 @@ func (n *Node) listen() error {
 	n.cleanups.Add("transport", t.Close)
 	n.peers = peers.New(peers.Options{
 		ID: n.o.ID, Join: n.o.Join, ClusterID: n.ClusterID, Transport: t,
-		Method: methodCluster, Raft: n.raft.Load, Log: n.log,
+		Method: methodCluster, Raft: n.raft.Load, Log: n.log, Forward: methodForward, Forwardable: forwardable,
 	})
+	t.Handle(methodForward, n.peers.HandleForward)
 	t.HandleOrdered(methodPropose, func(from transport.Peer, req []byte, reply func([]byte, error)) {
 		if n.acceptor == nil || n.raft.Load() == nil {
 			reply(nil, peers.ErrStarting)

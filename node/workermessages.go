@@ -14,8 +14,8 @@ func (n *Node) ServeWorkerMessages(deliver func(request []byte) error) {
 	})
 }
 
-// SendWorkerMessages sends such a request to another node.
+// SendWorkerMessages sends such a request to another node. The caller repeats it after an error.
 func (n *Node) SendWorkerMessages(ctx context.Context, id string, request []byte) error {
-	_, err := n.peers.Call(ctx, id, methodWorkers, request)
+	_, err := n.peers.CallWhileLinked(ctx, id, methodWorkers, request)
 	return err
 }

@@ -95,7 +95,8 @@ func (m *Manager) HandleMessage(ctx context.Context, from string, b []byte) ([]b
 	if err := json.Unmarshal(b, &msg); err != nil {
 		return nil, fmt.Errorf("malformed peer message: %w", err)
 	}
-	if msg.Node.ID != from {
+	// The leader passes on the messages of nodes that can't reach this one.
+	if leader, _ := m.o.Cluster.Leader(); msg.Node.ID != from && from != leader {
 		return nil, fmt.Errorf("message from node %s claims to be from node %s", from, msg.Node.ID)
 	}
 	return m.receive(ctx, msg)

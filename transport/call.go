@@ -55,7 +55,7 @@ func (t *Transport) Begin(ctx context.Context, addr string, m Method, req []byte
 	if len(req) > MaxMessage {
 		return nil, fmt.Errorf("request of %d bytes: %w", len(req), ErrTooLarge)
 	}
-	id, addr := target(addr)
+	id, addr := Target(addr)
 	for {
 		c, err := t.connect(ctx, addr)
 		if err == nil {

@@ -169,8 +169,8 @@ func (t *Transport) Probe(ctx context.Context, addr string) (Peer, error) {
 // node, and a vote or an entry must not be attributed to the wrong node.
 func To(id, addr string) string { return id + "@" + addr }
 
-// target is the inverse of To. id is "" for a plain address.
-func target(to string) (id, addr string) {
+// Target is the inverse of To. id is "" for a plain address.
+func Target(to string) (id, addr string) {
 	if id, addr, found := strings.Cut(to, "@"); found {
 		return id, addr
 	}

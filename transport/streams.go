@@ -71,7 +71,7 @@ func (t *Transport) dialStream(addr string, k kind, timeout time.Duration) (net.
 		ctx, cancel = context.WithTimeout(ctx, timeout)
 		defer cancel()
 	}
-	id, addr := target(addr)
+	id, addr := Target(addr)
 	c, err := t.dial(ctx, addr, k)
 	if err != nil {
 		return nil, err // returning c would give a net.Conn that isn't nil but holds a nil *Conn

@@ -75,7 +75,7 @@ func (p *Peers) Ask(ctx context.Context, addr string, req Request) (Answer, erro
 	if err != nil {
 		return Answer{}, err
 	}
-	res, err := p.o.Transport.Call(ctx, addr, p.o.Method, b)
+	res, err := p.call(ctx, addr, p.o.Method, b)
 	if err != nil {
 		return Answer{}, err
 	}

@@ -4,7 +4,6 @@ package peers
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,6 +26,10 @@ type Options struct {
 	Method    transport.Method       // method of the requests between nodes
 	Raft      func() *consensus.Raft // returns nil until Raft is open
 	Log       *zap.Logger
+	// Forward is the method that HandleForward serves, and Forwardable are the methods whose requests it passes on.
+	// Their handlers see the leader as the caller.
+	Forward     transport.Method
+	Forwardable []transport.Method
 }
 
 // Peers tracks the other nodes' addresses and this node's links to them.
@@ -35,35 +38,18 @@ type Peers struct {
 	members  atomic.Pointer[membership.Membership] // nil until Attach
 	handlers atomic.Pointer[map[string]Handler]    // nil until Serve
 	watched  sync.Map                              // node id -> watched address
-	linked   sync.Map                              // node id -> incarnation of the process that a link reaches
 	stopped  sync.Map                              // node id -> incarnation of the last process that announced its end
 	refresh  chan struct{}                         // capacity 1: the peers may have changed
+	links    links
 }
 
 // New returns the peers of a node.
-func New(o Options) *Peers { return &Peers{o: o, refresh: make(chan struct{}, 1)} }
+func New(o Options) *Peers {
+	return &Peers{o: o, refresh: make(chan struct{}, 1), links: links{byID: make(map[string]link)}}
+}
 
 // Attach gives the peers the node's gossip, before the node starts.
 func (p *Peers) Attach(m *membership.Membership) { p.members.Store(m) }
-
-// SetLink notes that there is a link to a process.
-func (p *Peers) SetLink(peer fsm.NodeRef) { p.linked.Store(peer.ID, peer.Inc) }
-
-// DropLink notes that the link to a node has ended.
-func (p *Peers) DropLink(id string) { p.linked.Delete(id) }
-
-// Links reports whether there is a link to any process of a node.
-func (p *Peers) Links(id string) bool {
-	_, linked := p.linked.Load(id)
-	_, watched := p.watched.Load(id) // an event may arrive after the watch has ended
-	return linked && watched
-}
-
-// Linked reports whether there is a link to a process.
-func (p *Peers) Linked(peer fsm.NodeRef) bool {
-	inc, ok := p.linked.Load(peer.ID)
-	return ok && inc == peer.Inc
-}
 
 // AddrOf returns a node's address: from gossip if the node is up, else from Raft's configuration.
 // Gossip's address of a node that is down may be stale.
@@ -95,15 +81,6 @@ func (p *Peers) AddrOf(id string) (string, bool) {
 func (p *Peers) Reach(id string) (string, bool) {
 	addr, ok := p.AddrOf(id)
 	return transport.To(id, addr), ok
-}
-
-// Call asks another node.
-func (p *Peers) Call(ctx context.Context, id string, m transport.Method, msg []byte) ([]byte, error) {
-	addr, ok := p.Reach(id)
-	if !ok {
-		return nil, errors.New("the address of node " + id + " is not known")
-	}
-	return p.o.Transport.Call(ctx, addr, m, msg)
 }
 
 // Follow keeps a link to every other node of the cluster, and starts gossip with those that gossip
@@ -173,8 +150,7 @@ func (p *Peers) liveAddr(id string) (addr string, ok bool) {
 		return p.o.Transport.Addr(), true
 	}
 	m, _ := p.members.Load().Lookup(id)
-	inc, linked := p.linked.Load(id)
-	return m.ClusterAddr, linked && inc == m.Incarnation && m.Status == membership.Alive
+	return m.ClusterAddr, p.Linked(fsm.NodeRef{ID: id, Inc: m.Incarnation}) && m.Status == membership.Alive
 }
 
 // findEvery is how often Find checks.

@@ -105,6 +105,7 @@ func (l *Local) Report() status.Report {
 		Disk:        l.space(),
 		Problems:    l.Problems.list(),
 		Followers:   l.followers(),
+		Links:       l.Peers.SettledLinks(status.LinkSettles),
 		ClusterName: l.ClusterName,
 		StoodDown:   l.StoodDown(),
 		Readiness:   l.readiness(),

@@ -39,6 +39,9 @@ type Report struct {
 	RESTPerSOf map[string]float64 `json:"rest_per_s_of,omitempty"`
 	// Followers is what a leader knows of the other nodes, by id.
 	Followers map[string]Follower `json:"followers,omitempty"`
+	// Links says by id whether the node has a link to another node. It lacks those links that have changed within
+	// LinkSettles, and is nil from older versions.
+	Links map[string]bool `json:"links,omitempty"`
 	// Copies is nil from older versions.
 	Copies CopyUsage `json:"copies,omitempty"`
 	// Refused says by bot why Discord's REST API refuses it.

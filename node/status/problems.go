@@ -94,6 +94,7 @@ func Problems(facts Facts) (problems, notes []api.Problem) {
 		}
 		f.removedBots()
 		f.nodes()
+		f.routes()
 		f.rules()
 		f.held()
 	}
