@@ -53,7 +53,8 @@ func TestTooManyGuilds(t *testing.T) {
 
 		invite(4)
 		must(t, l.Discord().Inject(sim.Fault{Kind: "invalid"}))
-		problem(ctx, t, l.Node("joe"), "bot_refused", "4011", "`botnode config set shards=4`")
+		// While one shard still has its session, the hint begins with another step.
+		problem(ctx, t, l.Node("joe"), "bot_refused", "4011", "; `botnode config set shards=4`")
 		configure(ctx, t, l, func(c *fsm.Config) { c.Shards = "4" })
 		layout(ctx, t, l, 4)
 		must(t, l.View(func(b *fsm.Bot) {
