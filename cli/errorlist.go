@@ -58,7 +58,7 @@ func (p *printer) printErrorGroups(groups []api.ErrorGroup) {
 	t := newTable(p.style, "ID", "COUNT", "GUILDS", "USERS", "LAST", "WHERE", "ERROR")
 	for _, g := range groups {
 		where := orDash(cmp.Or(g.Place, g.Latest.Handler))
-		t.add(g.ID, g.Count, g.Guilds, g.Users, lastOccurred(&g), where, caughtMark(&g)+errorSummary(&g))
+		t.add(g.ID, g.Count, g.Guilds, g.Users, timeAgo(g.Latest.AtMS), where, caughtMark(&g)+errorSummary(&g))
 	}
 	heading, rows, _ := strings.Cut(t.String(), "\n")
 	p.printf("%s\n", heading)
@@ -109,8 +109,8 @@ func describeInterrupted(e *api.InterruptedEvent) string {
 	return text
 }
 
-func lastOccurred(g *api.ErrorGroup) string {
-	return durationText(max(time.Since(time.UnixMilli(g.Latest.AtMS)), time.Second)) + " ago"
+func timeAgo(ms int64) string {
+	return durationText(max(time.Since(time.UnixMilli(ms)), time.Second)) + " ago"
 }
 
 // caughtMark returns the words that go before an error which the bot has caught, and "" for any other error.
@@ -169,7 +169,8 @@ func usersByRelease(g *api.ErrorGroup) string {
 	}
 	var counts []string
 	for _, in := range g.ByRelease {
-		counts = append(counts, fmt.Sprintf("%s in release %d", plural.Of(in.Users, "user"), in.Release))
+		users := plural.Of(in.Users, "user")
+		counts = append(counts, fmt.Sprintf("%s in release %d (last %s)", users, in.Release, timeAgo(in.LastMS)))
 	}
 	return strings.Join(counts, ", ")
 }

@@ -151,7 +151,7 @@ func stepText(step *api.RestartStep) string {
 func processStepText(step *api.RestartStep) string {
 	switch step.Step {
 	case api.StepCanary:
-		return "it is the canary, and alone runs the new release for --worker-canary"
+		return "it is the canary, and alone runs the new release until its verdict (a minute by default)"
 	case api.StepWaiting:
 		left := (time.Duration(step.LeftMS) * time.Millisecond).Round(time.Second)
 		return "waiting for a quiet moment, at most " + left.String() + ": " + string(visible(step.For)) +

@@ -181,6 +181,9 @@ func (r *rollout) follow(ctx context.Context, watch time.Duration) (any, error) 
 
 func (r *rollout) awaitStart(ctx context.Context) error {
 	told := ""
+	if step := r.before.Worker.Restart; step != nil && step.Step == api.StepCanary && r.number > r.before.Current {
+		r.printf("release %d is still in its canary, and gives way to this one\n", r.before.Current)
+	}
 	hasToldOfCanary := false
 	usersWait := r.before.Worker.Where != "" || r.before.Current != 0 // before a first deploy, no users are waiting
 	err := r.until(ctx, func() bool {
@@ -226,6 +229,9 @@ func (r *rollout) outcome(ctx context.Context) error {
 	case r.awaitsResume():
 		r.printf("%s is installed\n%s\n",
 			visible(releaseTitle(r.release())), visible(servingText(&r.list)))
+		if r.restart.told.Step == api.StepCanary {
+			r.printf("it hasn't passed its canary, which begins anew then, and may roll it back\n")
+		}
 	case r.staysDespiteCrashes():
 		err := fmt.Errorf("%s keeps crashing: %s\nit isn't rolled back, because %s",
 			releaseTitle(r.release()), r.list.Worker.Why, cmp.Or(r.list.NoFallback, "no node could run the older code"))
@@ -243,6 +249,9 @@ func (r *rollout) outcome(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, recoveryWait)
 	defer cancel()
 	_ = r.until(ctx, func() bool { // after a timeout, the text says what is missing
+		if r.is(api.ReleaseCancelled) && r.list.Next != 0 { // the deploy that took its place reports by itself
+			return true
+		}
 		if r.list.Worker.Crashing {
 			return false
 		}

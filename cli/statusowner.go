@@ -182,7 +182,7 @@ func (a viewCommands) errorFacts(bot string, groups []api.ErrorGroup) []painted 
 	}
 	t := &table{widths: make([]int, 4), right: map[int]bool{1: true}}
 	for _, g := range groups[:min(len(groups), shownErrors)] {
-		t.add(g.ID, fmt.Sprintf("%dx", g.Count), lastOccurred(&g), caughtMark(&g)+errorSummary(&g))
+		t.add(g.ID, fmt.Sprintf("%dx", g.Count), timeAgo(g.Latest.AtMS), caughtMark(&g)+errorSummary(&g))
 	}
 	hint := visible(a.withProgramName("`botnode errors ID` shows one with its stack"))
 	lines := []painted{"errors in the last 24 hours: " + a.style.yellow(plural.Of(len(groups), "kind")) + "; " + hint}

@@ -8,16 +8,17 @@ import "slices"
 type ReleaseUsers struct {
 	Release uint64
 	Users   Distinct
+	Last    int64 // when the error last occurred in that release, in Unix milliseconds
 }
 
-// UsersIn returns how many users have met the error in a release, and whether it has occurred there at all.
-func (g *ErrorGroup) UsersIn(release uint64) (users int, hasOccurred bool) {
+// InRelease returns the count for a release, and whether the error has occurred there at all.
+func (g *ErrorGroup) InRelease(release uint64) (count ReleaseUsers, hasOccurred bool) {
 	for _, in := range g.ByRelease {
 		if in.Release == release {
-			return in.Users.Count(), true
+			return in, true
 		}
 	}
-	return 0, false
+	return ReleaseUsers{}, false
 }
 
 // addReleaseUsers returns the sum of two counts. It keeps the releases in which the error has occurred last.
@@ -26,6 +27,7 @@ func addReleaseUsers(earlier, later []ReleaseUsers) []ReleaseUsers {
 	for _, more := range later {
 		if i := slices.IndexFunc(sum, func(in ReleaseUsers) bool { return in.Release == more.Release }); i >= 0 {
 			more.Users = sum[i].Users.With(more.Users)
+			more.Last = max(sum[i].Last, more.Last)
 			sum = slices.Delete(sum, i, i+1)
 		}
 		sum = append(sum, more)
@@ -64,6 +66,7 @@ func (l ErrorList) encodeReleaseUsers(w *writer) {
 		for _, in := range g.ByRelease {
 			w.uint(in.Release)
 			in.Users.encode(w)
+			w.int(in.Last)
 		}
 	}
 }
@@ -73,8 +76,8 @@ func (l ErrorList) decodeReleaseUsers(r *reader) {
 		return
 	}
 	for _, g := range l {
-		for range r.count(3) {
-			g.ByRelease = append(g.ByRelease, ReleaseUsers{Release: r.uint(), Users: decodeDistinct(r)})
+		for range r.count(4) {
+			g.ByRelease = append(g.ByRelease, ReleaseUsers{Release: r.uint(), Users: decodeDistinct(r), Last: r.int()})
 		}
 	}
 	if !l.hasReleaseUsers() {

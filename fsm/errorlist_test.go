@@ -102,13 +102,13 @@ func TestErrorsCountUsersByRelease(t *testing.T) {
 	b := newErasing(t)
 	report := func(release uint64, user discord.Snowflake) *ReportErrors {
 		g := errorAt("site", "quote", user, b.now)
-		g.ByRelease = []ReleaseUsers{{release, g.Users}}
+		g.ByRelease = []ReleaseUsers{{release, g.Users, b.now}}
 		return &ReportErrors{Bot: testBot, ID: release<<32 + uint64(user), Groups: ErrorList{g}}
 	}
 	want := func(release uint64, users int, hasOccurred bool) {
 		t.Helper()
-		if got, has := b.bot().Errors()[0].UsersIn(release); got != users || has != hasOccurred {
-			t.Errorf("release %d: %d users, has occurred: %t", release, got, has)
+		if got, has := b.bot().Errors()[0].InRelease(release); got.Users.Count() != users || has != hasOccurred {
+			t.Errorf("release %d: %+v, has occurred: %t", release, got, has)
 		}
 	}
 	b.must(report(1, ann), report(2, ann), report(2, bob))

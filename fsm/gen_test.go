@@ -112,7 +112,7 @@ func (g *gen) rare(s *State) Command {
 		g.requests++
 		failed := errorAt("site", fmt.Sprint(g.n("cause", 0, 7)), ann, int64(g.n("at", 0, 3))*1000)
 		if release := g.n("release", 0, 2); release > 0 {
-			failed.ByRelease = []ReleaseUsers{{uint64(release), failed.Users}}
+			failed.ByRelease = []ReleaseUsers{{uint64(release), failed.Users, failed.Last}}
 		}
 		return &ReportErrors{Bot: bot, ID: g.requests, Erased: g.near(s.LastErasure()), Groups: ErrorList{failed}}
 	case 26:

@@ -225,7 +225,7 @@ func TestGoldenAdditions(t *testing.T) {
 		&UpdateCopy{ConsumerRef: theWorker, ID: 7, State: CopyReady, IsManager: true},
 		&Ack{ConsumerRef: theWorker, ID: 7, Runs: Runs{Ended: 300, Failed: 2}},
 		&ReportUse{ConsumerRef: theWorker, ID: 7, Version: 2, Until: 9, Left: 300},
-		&ReportErrors{Bot: testBot, Groups: ErrorList{{ID: "a"}, {ByRelease: []ReleaseUsers{{300, DistinctOf(7)}}}}},
+		&ReportErrors{Bot: testBot, Groups: ErrorList{{ID: "a"}, {ByRelease: []ReleaseUsers{{300, DistinctOf(7), 9}}}}},
 	} {
 		b := Encode(300, cmd)
 		if _, back, err := Decode(b); err != nil || !reflect.DeepEqual(cmd, back) {

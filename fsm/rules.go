@@ -167,6 +167,7 @@ const (
 
 	rulesFullDisk      = 10 // a worker avoids the nodes whose disks are full
 	rulesLastingCanary = 10 // a canary outlasts a stop of the worker, and the next deploy cancels its release
+	rulesRelaunch      = 10 // a part that a manager asks for again waits for the offers of all supervisors
 	rulesQuickRollback = 10 // a rollback switches all parts at once
 )
 

@@ -175,7 +175,7 @@ func (c *LaunchPart) apply(s *State) Result {
 		if part.launchedBy != c.Manager || part.launchSeq < c.Seq {
 			part.launchedBy = c.Manager
 			part.launchSeq = c.Seq
-			c.launch(b, part, &manager)
+			c.launch(s, b, part, &manager)
 		}
 		return Result{}
 	})
@@ -183,7 +183,7 @@ func (c *LaunchPart) apply(s *State) Result {
 
 var errTooManyParts = refused("a worker is limited to 255 parts; give each process more shards, and adjacent ones")
 
-func (c *LaunchPart) launch(b *Bot, part *Consumer, manager *Copy) {
+func (c *LaunchPart) launch(s *State, b *Bot, part *Consumer, manager *Copy) {
 	if c.Launch == "" {
 		part.unsupervise()
 		return
@@ -202,6 +202,9 @@ func (c *LaunchPart) launch(b *Bot, part *Consumer, manager *Copy) {
 	case !part.IsSupervised():
 		b.supervise(part, FromManager)
 		part.Turn = managersTurn
+		if s.hasRules(rulesRelaunch) { // like a new part it has no offers, and mustn't take the first that comes
+			part.Supervisor = 0
+		}
 	case c.Replaces:
 		part.Version++
 	case part.Launch != c.Launch:

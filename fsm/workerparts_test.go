@@ -245,3 +245,11 @@ func TestNoPartsWhileTheRulesAreHeld(t *testing.T) {
 		}
 	}
 }
+
+func TestPartsAreSpreadAtOnceAfterAMigration(t *testing.T) {
+	b := runningParts(t, PartsOfManager, "3")
+	b.must(b.deployWithMigration())
+	b.wantActive(releaseOfCopy, "")
+	b.must(&BeginMigration{b.migration()}, &EndExec{ExecRef: b.migration()})
+	b.wantStarts("main 0 1 2")
+}

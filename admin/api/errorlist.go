@@ -53,6 +53,7 @@ type ErrorGroup struct {
 type ReleaseUsers struct {
 	Release uint64 `json:"release"`
 	Users   int    `json:"users"`
+	LastMS  int64  `json:"last_ms"` // when the error last occurred in that release
 }
 
 // InterruptedEvent is an event that was running, or may have been, when a worker's process ended. It doesn't run again.

@@ -248,7 +248,7 @@ func (f *failure) group(e *story.Event, r *story.Run) fsm.ErrorGroup {
 		Guilds: fsm.DistinctOf(e.Guild), Users: fsm.DistinctOf(e.User),
 	}
 	if f.isOfListener {
-		g.ByRelease = []fsm.ReleaseUsers{{Release: r.Release, Users: g.Users}}
+		g.ByRelease = []fsm.ReleaseUsers{{Release: r.Release, Users: g.Users, Last: at}}
 	}
 	return g
 }

@@ -144,7 +144,7 @@ func TestWhichErrorsCountAgainstARelease(t *testing.T) {
 		"a Go handler's":             {story.Run{Handler: "ping", End: story.Failed, Err: "no"}, false},
 	} {
 		c.run.Release = 4
-		if _, counts := collect(c.run)[0].UsersIn(4); counts != c.counts {
+		if _, counts := collect(c.run)[0].InRelease(4); counts != c.counts {
 			t.Errorf("%s: %t", name, counts)
 		}
 	}

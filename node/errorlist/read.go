@@ -77,7 +77,7 @@ func describe(bot string, g *fsm.ErrorGroup, generation uint64) api.ErrorGroup {
 
 func usersByRelease(g *fsm.ErrorGroup) (counts []api.ReleaseUsers) {
 	for _, in := range g.ByRelease {
-		counts = append(counts, api.ReleaseUsers{Release: in.Release, Users: in.Users.Count()})
+		counts = append(counts, api.ReleaseUsers{Release: in.Release, Users: in.Users.Count(), LastMS: in.Last})
 	}
 	slices.SortFunc(counts, func(a, b api.ReleaseUsers) int { return cmp.Compare(b.Release, a.Release) })
 	return counts

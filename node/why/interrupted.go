@@ -21,7 +21,7 @@ func (env *environment) interruption(f *facts) (api.Verdict, bool) {
 	if i < 0 || hasFinished {
 		return api.Verdict{}, false
 	}
-	v := interrupted.say("check in the bot's data how far it got; `botnode errors` lists the crash",
+	v := interrupted.say("check in the bot's data how far it got; `botnode errors` lists the crash or the restart",
 		"the event was interrupted, and doesn't run again: %s", brief(f.runs[i].Err))
 	if _, replied := f.firstReply(); replied {
 		v.Message = "the bot had answered, but " + v.Message

@@ -48,8 +48,8 @@ func uptimeGuards() []guard {
 		{
 			name: "uptime/old-error", protects: "An error that the old release has had rolls no canary back.",
 			file: "worker/protocol/canary.go",
-			cut:  "return hasOccurred && ",
-			with: "return false && hasOccurred && ",
+			cut:  " || j.oldReleaseHasHad(b, g)",
+			with: "",
 			test: "TestVerdictOfACanary",
 		},
 		{

@@ -97,7 +97,7 @@ func (b *spreadBot) passesDespite(version string, beginTrouble func() (end func(
 	}
 }
 
-// TestCanary deploys each kind of good and bad release as often as -times says. -only chooses among them.
+// TestCanary deploys each kind of good and bad release as often as -times says. -stops chooses among them.
 func TestCanary(t *testing.T) {
 	total, perSecond := 3, 10
 	if testing.Short() {

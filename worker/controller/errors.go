@@ -49,10 +49,12 @@ func (r *runs) addToErrorList(e story.Event, run story.Run) {
 
 // listUnanswered adds a command that has made a canary fail to the list of errors.
 func (r *runs) listUnanswered(e *fsm.Entry) {
-	if r != nil {
-		failed := story.Run{End: story.Failed, Err: "Unanswered: the canary has given the command no answer"}
-		r.addToErrorList(shard.StoryEvent(e, r.generation), failed)
+	if r == nil {
+		return
 	}
+	event := shard.StoryEvent(e, r.generation)
+	text := "Unanswered: /" + strings.ReplaceAll(event.Name, "/", " ") + " got no answer from the canary"
+	r.addToErrorList(event, story.Run{End: story.Failed, Err: text})
 }
 
 // noteMessage takes any message of the copy's add-on or supervisor, and notes what it says about errors and exits.

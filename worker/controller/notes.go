@@ -151,6 +151,7 @@ func whyStopped(b *fsm.Bot, name string, id uint64) string {
 	worker, _ := b.Consumer(fsm.WorkerConsumer)
 	consumer, _ := b.Consumer(name) // a missing one lists no copy
 	record, listed := consumer.Copy(id)
+	_, wantedRelease := b.WantedOf(&consumer)
 	switch {
 	case worker.Stop.InForce:
 		return ", and stays stopped until `botnode resume`"
@@ -158,7 +159,7 @@ func whyStopped(b *fsm.Bot, name string, id uint64) string {
 		return ""
 	case record.Leaving:
 		return ", because it has to leave " + record.Where
-	case record.Release != b.Releases.Current:
+	case record.Release != wantedRelease:
 		return " for another release"
 	case record.Version != consumer.Version:
 		return " for a restart"

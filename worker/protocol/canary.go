@@ -18,6 +18,9 @@ const (
 	severalUsers = 3
 	// suspicionTime is how long the other parts get to show the same trouble, and a command gets to be answered.
 	suspicionTime = 10 * time.Second
+	// oldErrorsCountFor is how long an error of an old release excuses the same one in a new release. Without a limit, one
+	// outage of a service would excuse each later release that can't reach it.
+	oldErrorsCountFor = 24 * time.Hour
 )
 
 // canary is what a copy needs to judge its release.
@@ -80,8 +83,9 @@ func (c *WorkerCopy) checkCanary(v *view) {
 // hasn't occurred in the old one.
 func (j *canary) suspectErrors(b *fsm.Bot, now Time) (suspicions []suspicion) {
 	for _, g := range b.Errors() {
-		users, _ := g.UsersIn(b.Releases.Current)
-		isPast := g.Last < j.beganAtWall // a release that has failed may be tried again
+		own, _ := g.InRelease(b.Releases.Current)
+		users := own.Users.Count()
+		isPast := own.Last < j.beganAtWall // a release that has failed may be tried again
 		if users < severalUsers || isPast || j.oldReleaseHasHad(b, g) {
 			continue
 		}
@@ -100,13 +104,27 @@ func (j *canary) suspectErrors(b *fsm.Bot, now Time) (suspicions []suspicion) {
 // since a group also stands for a file and a function, whose names a release or its bundler may have changed. During the
 // canary any command counts, since the other parts' users may meet an outage in another one.
 func (j *canary) oldReleaseHasHad(b *fsm.Bot, g *fsm.ErrorGroup) bool {
-	isOld := func(in fsm.ReleaseUsers) bool { return b.Releases.HasServedBefore(in.Release) }
 	return slices.ContainsFunc(b.Errors(), func(other *fsm.ErrorGroup) bool {
-		// The first release is known even of an error from before the list counted users by release.
-		hasOccurred := b.Releases.HasServedBefore(other.Release) || slices.ContainsFunc(other.ByRelease, isOld)
-		isComparable := other.Handler == g.Handler || other.Last >= j.beganAtWall
-		return hasOccurred && isComparable && errpattern.Of(other.Text) == errpattern.Of(g.Text)
+		since := j.beganAtWall
+		if other.Handler == g.Handler {
+			since -= oldErrorsCountFor.Milliseconds()
+		}
+		return lastInOldRelease(b, other) >= since && errpattern.Of(other.Text) == errpattern.Of(g.Text)
 	})
+}
+
+// lastInOldRelease returns when an error last occurred in a release that has served before, in Unix milliseconds; 0 if
+// it never has.
+func lastInOldRelease(b *fsm.Bot, g *fsm.ErrorGroup) (last int64) {
+	if b.Releases.HasServedBefore(g.Release) { // it is known even from before the list counted users by release
+		last = g.First
+	}
+	for _, in := range g.ByRelease {
+		if b.Releases.HasServedBefore(in.Release) {
+			last = max(last, in.Last)
+		}
+	}
+	return last
 }
 
 func describeError(g *fsm.ErrorGroup, users int) string {
@@ -114,5 +132,5 @@ func describeError(g *fsm.ErrorGroup, users int) string {
 	if g.Place != "" {
 		what += " at " + g.Place
 	}
-	return fmt.Sprintf("%d users have met error %s (%s), which the old release hasn't had", users, g.ID, what)
+	return fmt.Sprintf("%d users have met error %s (%s), which no old release has had for a day", users, g.ID, what)
 }

@@ -62,8 +62,8 @@ func (c *canaryRig) fail(release uint64, place, text string, users ...int) {
 	for _, user := range users {
 		c.apply(&fsm.ReportErrors{Bot: "default", ID: c.index, Groups: fsm.ErrorList{{
 			ID: "at-" + place, Site: place, Place: place, Title: "TypeError", Handler: command, Text: text,
-			Last: c.wall(), Release: release,
-			ByRelease: []fsm.ReleaseUsers{{Release: release, Users: fsm.DistinctOf(discord.Snowflake(user))}},
+			First: c.wall(), Last: c.wall(), Release: release,
+			ByRelease: []fsm.ReleaseUsers{{Release: release, Users: fsm.DistinctOf(discord.Snowflake(user)), Last: c.wall()}},
 		}}})
 	}
 }
@@ -117,6 +117,13 @@ func TestVerdictOfACanary(t *testing.T) {
 		},
 		"it had it in a file of another name": {
 			before: []step{func(c *canaryRig) { c.fail(1, "work/b.js", "broken", 9) }}, during: []step{threeFail}, seconds: 60,
+		},
+		"that was over a day ago": {
+			before: []step{func(c *canaryRig) {
+				c.fail(1, "work/a.js", "broken", 9)
+				c.now += oldErrorsCountFor
+			}},
+			during: []step{threeFail}, evidence: "3 users", seconds: 10,
 		},
 		"it has had another error": {
 			before: []step{func(c *canaryRig) { c.fail(1, "work/b.js", "other", 9) }}, during: []step{threeFail},
