@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"runtime"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/botnode/botnode/internal/stack"
@@ -94,6 +95,9 @@ func (p *commandProgram) Kill(ctx context.Context) (Exit, error) {
 	}
 	state := p.cmd.ProcessState
 	exit := Exit{Code: state.ExitCode(), Status: state.String()}
+	if status, ok := state.Sys().(syscall.WaitStatus); ok && status.Signaled() {
+		exit.Signal = int(status.Signal())
+	}
 	if last := p.output.lastErrors(); last != "" && endedItself(state) {
 		exit.LastErrors = last
 		exit.Stack = stack.Trusted(p.output.tail.recent(p.output.hideCause), p.cmd.Dir)

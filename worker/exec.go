@@ -70,18 +70,17 @@ func (s *Supervisor) Exec(ctx, stop context.Context, e Exec) (ExecResult, error)
 		return ExecResult{}, err
 	}
 
-	cmd := s.execCommand(&at.Place, &e)
 	var printed errorFinder
-	o := s.o
-	o.Output = func(l Line) {
+	output := e.Output
+	e.Output = func(l Line) {
 		if at.Hide != nil {
 			l.Text = at.Hide(l.Text)
 		}
 		printed.add(l)
 		s.o.Output(l)
-		e.Output(l)
+		output(l)
 	}
-	if p.program, err = launchCommand(cmd, &o, &at.Place, e.Key); err != nil {
+	if p.program, err = s.o.System.LaunchExec(&at.Place, s.nodes[0].url, &e); err != nil {
 		return failedStart(e.Command[0], err), nil
 	}
 	p.setRunning(true)
@@ -90,19 +89,7 @@ func (s *Supervisor) Exec(ctx, stop context.Context, e Exec) (ExecResult, error)
 	}
 	e.Started(p)
 	why := p.wait()
-	return resultOf(p, cmd, why, printed.cause()), nil
-}
-
-// execCommand returns the command of an exec in a place.
-func (s *Supervisor) execCommand(at *Place, e *Exec) *exec.Cmd {
-	cmd := s.command(e.Command, at, s.nodes[0].url, e.Key)
-	cmd.Env = append(append(cmd.Env, e.Env...), envExec+"=1")
-	if e.Stdin != nil {
-		cmd.Stdin = e.Stdin
-		cmd.Stdout = e.Stdout
-		cmd.Stderr = e.Stderr
-	}
-	return cmd
+	return resultOf(p, why, printed.cause()), nil
 }
 
 // failedStart describes a command that couldn't be started.
@@ -120,22 +107,13 @@ func failedStart(name string, err error) ExecResult {
 
 // resultOf describes the end of a command that has run. why is what process.wait has returned, and cause has the lines
 // of the output that name an error.
-func resultOf(p *process, cmd *exec.Cmd, why, cause string) ExecResult {
+func resultOf(p *process, why, cause string) ExecResult {
 	res := ExecResult{Code: p.exitCode, Why: why, Started: true}
 	if res.Code > 0 && cause != "" {
 		res.Why = fmt.Sprintf("exit status %d: %s", res.Code, cause)
 	}
-	if res.Code >= 0 {
-		return res
-	}
-	res.Code = exitSignalBase + int(syscall.SIGKILL)
-	select {
-	case <-p.program.Exited():
-		if cmd.ProcessState != nil {
-			status, _ := cmd.ProcessState.Sys().(syscall.WaitStatus)
-			res.Code = exitSignalBase + int(status.Signal())
-		}
-	default: // the process has outlived SIGKILL
+	if res.Code < 0 { // a process that has outlived SIGKILL has no signal
+		res.Code = exitSignalBase + cmp.Or(p.exitSignal, int(syscall.SIGKILL))
 	}
 	return res
 }

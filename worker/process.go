@@ -27,6 +27,7 @@ type process struct {
 
 	// These are known when wait has returned.
 	exitCode   int    // of the copy's first process; -1 if it has none, as after a signal or a failed start
+	exitSignal int    // that has ended that process, or 0
 	lastOutput string // what the copy printed just before it failed
 	lastLines  string // what the copy printed last before it was told to stop
 
@@ -139,6 +140,7 @@ func (p *process) wait() string {
 		return "a process is still running after SIGKILL: it may be blocked on disk I/O"
 	}
 	p.exitCode = exit.Code
+	p.exitSignal = exit.Signal
 	if exit.LastErrors == "" || p.endedCleanly(began) {
 		return exit.Status
 	}

@@ -15,6 +15,8 @@ type System interface {
 	// Launch starts a copy, which is one run of the worker's program. The copy reaches its node at url, and
 	// authenticates there with key. The caller has to call Kill in the end.
 	Launch(at *Place, url, key string) (Program, error)
+	// LaunchExec is Launch for an operator's command. Of e, it reads the command, the key, Env, the streams and Output.
+	LaunchExec(at *Place, url string, e *Exec) (Program, error)
 }
 
 // Program is a copy that a System has started: a first process, and all processes that descend from it. Pause and
@@ -40,6 +42,8 @@ type Program interface {
 type Exit struct {
 	// Code is the exit code, or -1 if a signal has ended the process.
 	Code int
+	// Signal is the number of that signal, or 0.
+	Signal int
 	// Status is the same in words, such as "exit status 1".
 	Status string
 	// LastErrors are the last lines of the program's standard error, if they may explain its end.
@@ -78,4 +82,16 @@ func (o *operatingSystem) Launch(at *Place, url, key string) (Program, error) {
 		return nil, err
 	}
 	return launchCommand(cmd, &o.s.o, at, key)
+}
+
+// LaunchExec implements System.
+func (o *operatingSystem) LaunchExec(at *Place, url string, e *Exec) (Program, error) {
+	cmd := o.s.command(e.Command, at, url, e.Key)
+	cmd.Env = append(append(cmd.Env, e.Env...), envExec+"=1")
+	if e.Stdin != nil {
+		cmd.Stdin = e.Stdin
+		cmd.Stdout = e.Stdout
+		cmd.Stderr = e.Stderr
+	}
+	return launchCommand(cmd, &Options{Output: e.Output, Hide: o.s.o.Hide}, at, e.Key)
 }

@@ -58,24 +58,24 @@ func (s *streams) connect(stopped context.Context, e *worker.Exec, out *output) 
 	e.Stdin = s.theirs[0]
 	e.Stdout = s.theirs[1]
 	e.Stderr = s.theirs[2]
-	started := e.Started
-	e.Started = func(p worker.Processes) {
-		closeAll(s.theirs) // the command has its own descriptors
-		started(p)
-	}
-
 	running, endRunning := context.WithCancel(context.Background())
 	var readers sync.WaitGroup
-	readers.Go(func() { copyOutput(running, s.ours[1], api.ExecStdout, out) })
+	started := e.Started
+	// The readers begin no earlier, since a goroutine that waits for a pipe stops a virtual clock.
+	e.Started = func(p worker.Processes) {
+		closeAll(s.theirs) // the command has its own descriptors
+		readers.Go(func() { copyOutput(running, s.ours[1], api.ExecStdout, out) })
+		if !s.isTerminal {
+			readers.Go(func() { copyOutput(running, s.ours[2], api.ExecStderr, out) })
+		}
+		started(p)
+	}
 	if s.isTerminal {
 		e.Env = append(e.Env, "TERM="+s.term)
 		// A shell ignores SIGTERM, but ends when its terminal hangs up.
 		context.AfterFunc(stopped, func() { closeAll(s.ours) })
-	} else {
-		readers.Go(func() { copyOutput(running, s.ours[2], api.ExecStderr, out) })
 	}
 	return func() {
-		closeAll(s.theirs) // in case the command hasn't started
 		endRunning()
 		for _, end := range s.ours[1:] {
 			_ = end.SetReadDeadline(time.Now().Add(restWait)) // fails only for a terminal that has hung up

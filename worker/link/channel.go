@@ -38,7 +38,7 @@ const (
 	EnvChild = "BOTNODE_WORKER_CHILD"
 )
 
-// The values of Message.Op on a link at PathChannel, after the hello and the welcome.
+// The values of Message.Op on a link at PathChannel, after the hello, which gets no welcome.
 const (
 	// OpLaunch, from a manager, asks for the process of Part, or for its end if Part.Launch is "".
 	OpLaunch = "launch"

@@ -27,6 +27,12 @@ type Process struct {
 	Shards fsm.ShardList
 	// Parent is nil unless a manager has started the process.
 	Parent *Process
+	// Spreads means that a manager is to have the nodes start its children. IsSpreadChild is set for those.
+	Spreads, IsSpreadChild bool
+	// Variables are those of `botnode env`, as NAME=value.
+	Variables []string
+	// Exec is the operator's command that the process stands for, or nil if it runs the worker's program.
+	Exec []string
 
 	system     *system
 	output     func(worker.Line) // may be nil
@@ -51,7 +57,10 @@ func newProcess(s *system, at *worker.Place, url, key string) *Process {
 	p.life, p.cancel = context.WithCancel(s.node)
 	p.exit = worker.Exit{Code: -1, Status: "signal: killed"}
 	p.client = &http.Client{Transport: &http.Transport{DialContext: p.dial}}
+	p.Spreads = at.Spreads
+	p.Variables = at.Variables
 	if at.Part != nil {
+		p.IsSpreadChild = at.Part.Launch != ""
 		p.Shards = fsm.ShardList{IDs: at.Part.Shards, Total: at.Part.Total}
 	}
 	return p
@@ -144,6 +153,22 @@ func (p *Process) Kill() { p.end(worker.Exit{Code: -1, Status: "signal: killed"}
 
 // Alive reports whether the process hasn't ended.
 func (p *Process) Alive() bool { return p.life.Err() == nil }
+
+// Runs reports whether the process is neither paused nor ended. It must not be called inside the process's own Do.
+func (p *Process) Runs() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.Alive() && p.resumed == nil
+}
+
+// Await waits until done is closed, and beyond that while the process is paused.
+func (p *Process) Await(done <-chan struct{}) {
+	select {
+	case <-done:
+	case <-p.life.Done():
+	}
+	p.awaitTurn()
+}
 
 // AfterEnd has f called once the process has ended, for whatever reason.
 func (p *Process) AfterEnd(f func()) { context.AfterFunc(p.life, f) }

@@ -26,8 +26,8 @@ type system struct {
 	script Script
 }
 
-// NewSystem returns a system that runs script as each copy. The copies use the node's sockets, and end with its
-// context.
+// NewSystem returns a system that runs script as each copy and each exec. These use the node's sockets, and end
+// with its context.
 func NewSystem(node context.Context, host *memnet.Host, script Script) worker.System {
 	return &system{Host: host, node: node, script: script}
 }
@@ -35,6 +35,14 @@ func NewSystem(node context.Context, host *memnet.Host, script Script) worker.Sy
 // Launch implements worker.System.
 func (s *system) Launch(at *worker.Place, url, key string) (worker.Program, error) {
 	p := newProcess(s, at, url, key)
+	p.run(s.script)
+	return program{p}, nil
+}
+
+// LaunchExec implements worker.System. The script has no streams.
+func (s *system) LaunchExec(at *worker.Place, url string, e *worker.Exec) (worker.Program, error) {
+	p := newProcess(s, at, url, e.Key)
+	p.Exec = e.Command
 	p.run(s.script)
 	return program{p}, nil
 }
