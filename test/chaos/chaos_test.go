@@ -48,6 +48,8 @@ var (
 	keepFlag  = flag.Bool("chaos.keep", false, "keep the logs of runs that don't fail, too")
 	againFlag = flag.String("chaos.again", "", "a schedule of pairs of kinds, as in net-leader+net-owner")
 	gapFlag   = flag.Duration("chaos.gap", 3*time.Second, "the longest time between the two faults of a pair")
+
+	spreadFlag = flag.Bool("chaos.spread", false, "on the virtual clock, each seed has a worker with a spread manager")
 )
 
 func TestMain(m *testing.M) { os.Exit(testcluster.Main(m)) }
@@ -99,7 +101,8 @@ func virtualOptions(t *testing.T, seed uint64, length time.Duration) options {
 	if *nodesFlag == 0 && seed%4 == 0 {
 		o.nodes = 5
 	}
-	o.parts = seed%13 >= 10
+	o.spread = seed%13 == 7 || seed%13 == 8 || *spreadFlag
+	o.parts = seed%13 >= 10 || o.spread
 	o.worker = seed%3 == 0 || o.parts
 	o.reruns = o.worker && seed%7 < 2
 	o.http2 = seed%5 < 2
@@ -116,6 +119,7 @@ func realOptions(t *testing.T, seed uint64, length time.Duration) options {
 	o.virtual, o.rate, o.network, o.disks = false, cmp.Or(*rateFlag, 60), network(t), disks(t, *timeFlag > 0)
 	o.worker = false
 	o.parts = false
+	o.spread = false
 	o.reruns = false
 	var err error
 	if o.bin, err = built(); err != nil {
@@ -134,8 +138,8 @@ var built = sync.OnceValues(func() (string, error) {
 func try(t *testing.T, o options, faults []fault) *result {
 	t.Helper()
 	if *listFlag {
-		t.Logf("%d nodes, worker: %v, parts: %v, reruns: %v, HTTP/2: %v",
-			o.nodes, o.worker, o.parts, o.reruns, o.http2)
+		t.Logf("%d nodes, worker: %v, parts: %v, spread: %v, reruns: %v, HTTP/2: %v",
+			o.nodes, o.worker, o.parts, o.spread, o.reruns, o.http2)
 		for _, f := range faults {
 			t.Log(f)
 		}
@@ -171,9 +175,9 @@ func again(t *testing.T, o options) string {
 	length := cmp.Or(map[string]string{"TestSoak": "soak", "TestLoad": "load"}[name], "time")
 	command := fmt.Sprintf("go test ./test/chaos -v -run '%s$' -seed %d -chaos.%s %v -chaos.kinds '%s'",
 		name, o.seed, length, o.length, o.kinds)
-	for _, f := range []string{"nodes", "rate", "flood", "overlap", "again", "gap", "net", "disks"} {
+	for _, f := range []string{"nodes", "rate", "flood", "overlap", "again", "gap", "net", "disks", "spread"} {
 		if f := flag.Lookup("chaos." + f); f.Value.String() != f.DefValue {
-			command += fmt.Sprintf(" -%s %s", f.Name, f.Value)
+			command += fmt.Sprintf(" -%s=%s", f.Name, f.Value)
 		}
 	}
 	return command

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/testbot"
 )
@@ -96,7 +97,8 @@ func (c *commands) judge(effects map[string]int) {
 	}
 	for _, p := range c.r.cluster.Sim.Ledger().Posted() {
 		word, _, _ := strings.Cut(p.Content, " ")
-		isExpected := slices.Contains([]string{"answer", "follow-up", "…"}, word) || (runsOnce && isNotice(p))
+		isExpected := slices.Contains([]string{"answer", "follow-up", "…"}, word) || (runsOnce && isNotice(p)) ||
+			p.Content == api.DefaultNotice
 		if p.Interaction != 0 && !isExpected {
 			c.r.violate("a user is told at %.1fs: %q", c.r.since(p.At), p.Content)
 		}
@@ -115,6 +117,9 @@ func (c *commands) problemsOf(x command, shown posts, acknowledged bool, effects
 	}
 	if c.r.restoredMeanwhile(x.at, last) {
 		return problems
+	}
+	if isRefused, ofStop := c.problemsOfStop(x); isRefused || len(ofStop) > 0 {
+		return append(problems, ofStop...)
 	}
 	if len(answers) > 1 {
 		problems = append(problems, fmt.Sprintf("its answer is shown %d times", len(answers)))
@@ -180,8 +185,8 @@ func (r *run) faultMayDelay(s span) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return slices.ContainsFunc(r.records, func(x record) bool {
-		if x.kind.ofWorker {
-			return false // the nodes defer while the worker is away
+		if x.kind.ofWorker || x.kind.name == "route" {
+			return false // the nodes defer while the worker is away, and two followers don't need each other
 		}
 		end := x.end
 		if x.kind.ofDiscord() {

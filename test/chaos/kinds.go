@@ -29,6 +29,7 @@ type kind struct {
 	ofParts     bool // it needs a worker with parts
 	ofWhole     bool // it needs a worker without parts
 	idles       bool // nobody uses the cluster meanwhile
+	lasts       bool // it goes on beside the faults that follow it, at most until the run's end
 	// then lists groups of kinds. One fault of each group follows this fault within moments. A random schedule would
 	// hardly ever put them so close together.
 	then []string
@@ -126,6 +127,8 @@ var kinds = []kind{
 	{name: "net-drop-discord", weight: 4, network: true, begin: dropDiscordConnections},
 	{name: "net-drop-peers", weight: 4, network: true, begin: dropPeerConnections},
 
+	{name: "route", weight: 8, least: 12 * second, most: 60 * second, network: true, lasts: true, begin: breakRoute},
+
 	{name: "idle", weight: 5, least: 5 * second, most: 100 * second, idles: true, begin: idle},
 
 	{name: "worker-kill", weight: 16, most: 3 * second, ofWorker: true, ofWhole: true, begin: killWorker},
@@ -133,6 +136,11 @@ var kinds = []kind{
 	{name: "worker-deploy", weight: 14, most: 3 * second, ofWorker: true, begin: deploy(codeWorks)},
 	{name: "worker-deploy-exits", weight: 6, most: 3 * second, ofWorker: true, begin: deploy(codeExits)},
 	{name: "worker-deploy-crashes", weight: 6, most: 3 * second, ofWorker: true, begin: deploy(codeCrashes)},
+	{name: "worker-deploy-migrates", weight: 6, most: 3 * second, ofWorker: true, begin: deploy(codeMigrates)},
+	{name: "worker-stop", weight: 12, most: 10 * second, ofWorker: true, begin: stopWorker},
+	{name: "worker-exec-beside", weight: 6, most: 3 * second, ofWorker: true, begin: execCommand(false)},
+	{name: "worker-exec-stop", weight: 12, most: 3 * second, ofWorker: true, begin: execCommand(true)},
+	{name: "worker-env", weight: 8, most: 3 * second, ofWorker: true, begin: changeEnv},
 	{name: "worker-rollback", weight: 4, most: 3 * second, ofWorker: true, begin: rollBack},
 	{name: "worker-put", weight: 6, most: 3 * second, ofWorker: true, ofWhole: true, begin: putSettings},
 	{name: "worker-part-kill", weight: 16, most: 3 * second, ofWorker: true, ofParts: true, begin: killPart},

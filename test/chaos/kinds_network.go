@@ -5,6 +5,7 @@ package chaos
 import (
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/botnode/botnode/internal/memnet"
@@ -89,7 +90,53 @@ func pair(r *run, f fault) (string, func(), error) {
 	if err != nil || a == b {
 		return "", nil, errSkipped
 	}
-	return a.ID + " and " + b.ID + " are cut off each other", r.around([]int{a.Machine}, []int{b.Machine}, severed), nil
+	what, heal := r.cutRoute(a, b, f)
+	return what, heal, nil
+}
+
+// cutRoute cuts the link between two nodes, in one direction or in both.
+func (r *run) cutRoute(a, b *node, f fault) (what string, heal func()) {
+	switch f.seed % 4 {
+	case 0:
+		a, b = b, a
+	case 1, 2:
+		return a.ID + " and " + b.ID + " are cut off each other", r.around([]int{a.Machine}, []int{b.Machine}, severed)
+	}
+	cut := memnet.Fault{From: []int{a.Machine}, To: []int{b.Machine}, Link: severed}
+	return b.ID + " doesn't hear " + a.ID, r.cluster.System.Break(cut)
+}
+
+// breakRoute cuts the link between two followers. That excuses nothing while the leader stays. From the moment at which
+// it doesn't, one of the two may lead or be needed for a majority, so the fault is also recorded as a net-pair.
+func breakRoute(r *run, f fault) (string, func(), error) {
+	rng := f.rng()
+	lead, err := leader(r, rng)
+	if err != nil {
+		return "", nil, err
+	}
+	followers := r.nodesBut(lead)
+	order := rng.Perm(len(followers))
+	what, heal := r.cutRoute(followers[order[0]], followers[order[1]], f)
+	healed := make(chan struct{})
+	var watcher sync.WaitGroup
+	watcher.Go(func() {
+		for r.seen.leader() == lead.ID && !lead.faulty() {
+			if !sleep(healed, majorityEvery) {
+				return
+			}
+		}
+		begun := time.Now().Add(-second) // the run learns of a new leader late
+		<-healed
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		r.records = append(r.records, record{fault{n: f.n, kind: &kind{name: "net-pair"}}, what, begun, time.Now()})
+	})
+	r.did("route")
+	return what, func() {
+		heal()
+		close(healed)
+		watcher.Wait()
+	}, nil
 }
 
 // flap cuts a node off the others again and again.

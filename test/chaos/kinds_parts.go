@@ -18,7 +18,7 @@ const canaryTime = 2 * second
 
 // partsSettings are the values of the setting worker_parts. Some share a part, and most totals differ from that of the
 // cluster's own shards. Without the setting, the program chooses one of childLayouts at each start.
-var partsSettings = []string{"3/3", "2/4", "", "3/4", "4/6", "", "2/2"}
+var partsSettings = []string{"3/3", "2/4", "", "3/4", "4/6", "", "2/2", fsm.PartsOfManager}
 
 // childLayouts are the children that the program may start, in the form of the setting. With "" it is one process.
 var childLayouts = []string{"", "3/3", "2/4", "2/2"}

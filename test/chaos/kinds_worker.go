@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/filetar"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -28,6 +29,9 @@ func (r *run) deployFirst(t *testing.T) {
 	}
 	if r.o.parts {
 		setting := partsSettings[r.o.seed%uint64(len(partsSettings))]
+		if r.o.spread {
+			setting = fsm.PartsOfManager
+		}
 		wait.For(t, "the parts are set", func() error { return first.setParts(t.Context(), setting) })
 	}
 	wait.For(t, "the first deploy", func() error {
@@ -58,13 +62,24 @@ func restartWorker(r *run, f fault) (string, func(), error) {
 	return "the worker is restarted", func() {}, err
 }
 
+// deployment is a release that an operator has sent.
+type deployment struct {
+	code string
+	at   time.Time
+}
+
+// deploymentOf returns the zero value for the first release.
+func (w *workerBooks) deploymentOf(id uint64) deployment {
+	stored, _ := w.deploys.Load(id)
+	d, _ := stored.(deployment)
+	return d
+}
+
 // deploy sends a release that behaves as code says, such as codeCrashes. The cluster has to roll back a release that
 // doesn't work.
 func deploy(code string) func(*run, fault) (string, func(), error) {
 	return func(r *run, f fault) (string, func(), error) {
-		if code == codeCrashes {
-			r.worker.crashingDeploys.Store(f.seed, true)
-		}
+		r.worker.deploys.Store(f.seed, deployment{code, time.Now()})
 		var number uint64
 		err := r.operate(f, func(ctx context.Context, n *node) (err error) {
 			number, err = n.deploy(ctx, code, f.seed)
@@ -79,9 +94,13 @@ func deploy(code string) func(*run, fault) (string, func(), error) {
 
 // deploy returns when the release is stored. A repeat with the same id makes no second release.
 func (n *node) deploy(ctx context.Context, code string, id uint64) (number uint64, err error) {
-	archive := archiveOf(codeFile, code)
+	archive := archiveOf(codeFile, fmt.Sprint(code, " ", id))
 	defer func() { _ = archive.Close() }()
-	return n.deployer.Releases().Deploy(ctx, archive, api.DeployOptions{ID: id})
+	o := api.DeployOptions{ID: id}
+	if code == codeMigrates {
+		o.Migrate = execOrder{ID: id, Takes: second, IsAlone: true}.String()
+	}
+	return n.deployer.Releases().Deploy(ctx, archive, o)
 }
 
 func archiveOf(path, content string) io.ReadCloser {
@@ -116,7 +135,7 @@ type settingsPut struct {
 func (r *run) noCrashingReleaseIsTried(ctx context.Context, n *node) error {
 	list, err := n.client.Releases().Progress(ctx, 0)
 	for _, release := range list.Releases {
-		_, crashes := r.worker.crashingDeploys.Load(release.ID)
+		crashes := r.worker.deploymentOf(release.ID).code == codeCrashes
 		if crashes && slices.Contains([]uint64{list.Current, list.Next}, release.Number) {
 			return fmt.Errorf("release %d, which crashes, is being tried", release.Number)
 		}
@@ -147,6 +166,13 @@ func putSettings(r *run, f fault) (string, func(), error) {
 	return "the worker gets " + put.content, func() {}, err
 }
 
+// restoreMayUndo reports whether a restore may have undone what an operator has done in a span of time.
+func (r *run) restoreMayUndo(s span) bool {
+	return slices.ContainsFunc(r.restorations(), func(x *restoration) bool {
+		return s.to.After(x.saved.from) && s.from.Before(x.restored.to)
+	})
+}
+
 // hasNewestSettings returns an error if a process has started with settings that an accepted put has replaced since.
 func (w *workerBooks) hasNewestSettings(start *workerStart) error {
 	w.mu.Lock()
@@ -157,10 +183,7 @@ func (w *workerBooks) hasNewestSettings(start *workerStart) error {
 	}
 	mayHaveComeLate := loaded.content != "" && !loaded.accepted
 	for _, put := range w.settings {
-		isUndone := slices.ContainsFunc(w.r.restorations(), func(x *restoration) bool {
-			return put.to.After(x.saved.from) && put.from.Before(x.restored.to)
-		})
-		if put.accepted && put.from.After(loaded.to) && !isUndone && !mayHaveComeLate {
+		if put.accepted && put.from.After(loaded.to) && !w.r.restoreMayUndo(put.span) && !mayHaveComeLate {
 			return fmt.Errorf("the worker runs with %q, though it was sent %q", start.settings, put.content)
 		}
 	}

@@ -26,6 +26,8 @@ const (
 // span is a stretch of time.
 type span struct{ from, to time.Time }
 
+func (s span) meets(other span) bool { return !s.from.After(other.to) && !other.from.After(s.to) }
+
 // watchMajority notes the times at which no majority of the nodes can talk, until the faults are over. It asks no node,
 // since the run knows what it has broken.
 func (r *run) watchMajority() {
@@ -67,11 +69,11 @@ func usable(l memnet.Link) bool {
 	return !l.Cut && l.Delay+l.Jitter <= 60*time.Millisecond && l.Loss < 0.055
 }
 
-// liveness checks that no shard, nor the worker, was silent for answerLimit at a time when no fault excuses it.
-func (r *run) liveness() {
+// excusedSilences returns the times in which the bot needn't answer.
+func (r *run) excusedSilences() []span {
 	r.mu.Lock()
+	defer r.mu.Unlock()
 	excuses := slices.Concat(r.noMajority, r.idleTimes)
-	whole := span{r.started, r.ended}
 	for _, x := range r.records {
 		if x.kind.ofDiscord() {
 			excuses = append(excuses, span{x.begun, x.end.Add(discordRest)})
@@ -80,7 +82,13 @@ func (r *run) liveness() {
 	for _, x := range r.restores {
 		excuses = append(excuses, span{x.restored.from, x.restored.to.Add(restoreRest)})
 	}
-	r.mu.Unlock()
+	return excuses
+}
+
+// liveness checks that no shard, nor the worker, was silent for answerLimit at a time when no fault excuses it.
+func (r *run) liveness() {
+	excuses := r.excusedSilences()
+	whole := span{r.started, r.ended}
 	byShard := make([][]span, r.o.shards)
 	for _, p := range r.cluster.Sim.Ledger().Posted() {
 		if _, ok := counted(p); ok {

@@ -53,6 +53,12 @@ func plan(seed uint64, length time.Duration, kinds []*kind, overlap int) []fault
 			f.at = max(at, end+calm)
 			length += f.length
 		}
+		if f.kind.lasts && f.at+calm < length {
+			f.length = min(f.length, length-calm-f.at)
+			out = append(out, f)
+			at += between(rng, 0, second)
+			continue
+		}
 		if f.at+f.length+calm > length {
 			return out
 		}
@@ -79,7 +85,7 @@ const moment = 300 * time.Millisecond
 func draw(rng *rand.Rand, kinds []*kind, length time.Duration) fault {
 	k := pick(rng, kinds)
 	most := max(k.least, min(k.most, length/4)) // a short run has short faults, or it would have only one
-	if k.idles {                                // it adds to the run's length
+	if k.idles || k.lasts {                     // it leaves time for other faults
 		most = k.most
 	}
 	f := fault{kind: k, length: between(rng, k.least, most), seed: rng.Uint64()}

@@ -40,6 +40,7 @@ type options struct {
 	beat          time.Duration // Discord's interval of heartbeats; 5 s where zero
 	worker        bool          // the nodes run a scripted worker beside their handlers; it needs the virtual clock
 	parts         bool          // the worker runs as parts, and has no replicated files
+	spread        bool          // it begins with worker_parts=manager
 	reruns        bool          // the worker has --worker-reruns crash, and not the default
 	http2         bool          // Discord speaks HTTP/2 over TLS, and compresses its answers
 	idleTime      time.Duration // of the schedule, which comes on top of length

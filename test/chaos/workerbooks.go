@@ -18,8 +18,9 @@ import (
 type workerBooks struct {
 	r        *run
 	launches atomic.Uint64 // counts the processes, even those that have ended before they loaded
-	// crashingDeploys has the ids of the deploys whose code crashes.
-	crashingDeploys sync.Map
+	deploys  sync.Map      // of each deploy's id to its deployment
+	// stopIsInDoubt is set once a stop or a resume has had an unknown outcome. It may take effect at any later time.
+	stopIsInDoubt atomic.Bool
 	// asksForKeys brings reruns back without the judge's knowledge: a planted fault that must be found.
 	asksForKeys atomic.Bool
 
@@ -28,23 +29,29 @@ type workerBooks struct {
 	runs   map[string][]*listenerRun // by job
 	// newest has, for each guild, the index in starts of the newest process that has begun one of its jobs. A worker
 	// without parts counts all jobs for the guild 0.
-	newest   map[discord.Snowflake]int
-	settings []settingsPut
-	deadJobs map[string]bool // those that excuseDeadLetter has excused
+	newest    map[discord.Snowflake]int
+	settings  []settingsPut
+	variables []variableChange
+	stops     []*workerStop
+	execs     map[uint64]*execRun // by execOrder.ID
+	deadJobs  map[string]bool     // those that excuseDeadLetter has excused
 }
 
 // workerStart is a process that has loaded its files.
 type workerStart struct {
 	*testworker.Process
-	at       time.Time
-	code     string
-	jobs     []string // the jobs that its state file had
-	settings string
-	killed   bool      // by killPart, which may have killed its manager instead
-	endedAt  time.Time // zero while it lives
+	launched, at time.Time
+	code         string
+	deploy       uint64
+	jobs         []string // the jobs that its state file had
+	settings     string
+	killed       bool      // by killPart, which may have killed its manager instead
+	endedAt      time.Time // zero while it lives
 }
 
-func (s *workerStart) mayHaveCrashed() bool { return s.killed || s.code != codeWorks }
+func (s *workerStart) works() bool { return s.code == codeWorks || s.code == codeMigrates }
+
+func (s *workerStart) mayHaveCrashed() bool { return s.killed || !s.works() }
 
 // listenerRun is one run of a job. A time is zero if the run hasn't got that far.
 type listenerRun struct {
@@ -54,12 +61,14 @@ type listenerRun struct {
 	position            uint64            // of the event
 	isAwaited           bool              // else the listener has returned at once, and left the job running
 	began, saved, ended time.Time
+	call                span // its call across shards
 	err                 error
 }
 
 func newWorkerBooks(r *run) *workerBooks {
 	return &workerBooks{
 		r: r, runs: map[string][]*listenerRun{}, newest: map[discord.Snowflake]int{}, deadJobs: map[string]bool{},
+		execs: map[uint64]*execRun{},
 	}
 }
 
@@ -67,7 +76,7 @@ func (w *workerBooks) noteStart(p *workerProgram, settings string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	start := &workerStart{
-		Process: p.Process, at: time.Now(), code: p.code, settings: settings,
+		Process: p.Process, launched: p.launched, at: time.Now(), code: p.code, deploy: p.deploy, settings: settings,
 		jobs: slices.Collect(maps.Keys(p.state.Keys)),
 	}
 	w.starts = append(w.starts, start)
@@ -100,6 +109,19 @@ func (w *workerBooks) noteRun(p *workerProgram, e *testworker.Event, job string,
 	return run
 }
 
+// noteCall makes a run's call across shards, and records its times.
+func (w *workerBooks) noteCall(run *listenerRun, call func()) {
+	note := func(at *time.Time) {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		*at = time.Now()
+	}
+	note(&run.call.from)
+	call()
+	note(&run.call.to)
+	w.r.did("call")
+}
+
 func (w *workerBooks) noteSave(run *listenerRun) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -125,18 +147,27 @@ func (w *workerBooks) running() *workerStart {
 	return nil
 }
 
-// signsOfLife are the moments at which a listener has ended, or a release that can't answer was started.
+// signsOfLife are the moments at which a listener has ended, or a release that can't answer was started, and the times
+// for which an operator has stopped the worker.
 func (w *workerBooks) signsOfLife() (moments []span) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, start := range w.starts {
-		if start.code != codeWorks {
+		if !start.works() {
 			moments = append(moments, span{start.at, start.at})
 		}
 	}
 	for _, runs := range w.runs {
 		for _, run := range runs {
 			moments = append(moments, span{run.ended, run.ended})
+		}
+	}
+	for _, stop := range w.stops {
+		moments = append(moments, stop.possible)
+	}
+	for _, x := range w.execs {
+		if x.IsAlone {
+			moments = append(moments, x.span)
 		}
 	}
 	return moments

@@ -187,9 +187,14 @@ func (r *run) restoreMayForget(first, next *listenerRun) bool {
 func isNotice(p sim.Posted) bool { return p.Content == deferral.Interrupted.DefaultText() }
 
 // noticesOf returns when a command's user was told of an interruption.
-func (c *commands) noticesOf(x command) (times []time.Time) {
+func (c *commands) noticesOf(x command) []time.Time {
+	return c.timesOf(x, deferral.Interrupted.DefaultText())
+}
+
+// timesOf returns when a command's user was shown a text.
+func (c *commands) timesOf(x command, text string) (times []time.Time) {
 	for _, p := range c.r.cluster.Sim.Ledger().Posted() {
-		if p.Interaction == x.id && isNotice(p) {
+		if p.Interaction == x.id && p.Content == text {
 			times = append(times, p.At)
 		}
 	}
@@ -203,7 +208,7 @@ func (c *commands) awaitNotices() {
 		acknowledged := c.acknowledged()
 		waits := func(x command) bool {
 			return acknowledged[x.id] && len(shown.of("answer", x.n)) == 0 && len(c.noticesOf(x)) == 0 &&
-				!c.r.worker.hasEnded(commandJob(x.n))
+				!c.r.worker.hasEnded(commandJob(x.n)) && len(c.timesOf(x, api.DefaultNotice)) == 0
 		}
 		return wait.That(!slices.ContainsFunc(c.all, waits), "a notice is missing")
 	})

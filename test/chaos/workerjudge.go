@@ -27,6 +27,13 @@ func (w *workerBooks) settled(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if status.Stop != nil && w.stopIsInDoubt.Load() {
+		_, err := client.Worker().Resume(ctx)
+		return errors.Join(errors.New("the worker was still stopped"), err)
+	}
+	if err := w.allHaveVariables(); err != nil {
+		return err
+	}
 	running := w.running()
 	switch {
 	case running == nil || status.State != "active" || status.Unfinished > 0 || releases.Next != 0:
@@ -74,7 +81,11 @@ func (w *workerBooks) judge(ctx context.Context, fates []fate) (effects map[stri
 	}
 	if w.r.o.parts {
 		w.judgeOverlaps()
+		w.judgeCalls()
+		w.judgeCanaries()
 	}
+	w.judgeVariables()
+	w.judgeMigrations()
 	w.r.result.processes = len(w.starts)
 	return effects
 }

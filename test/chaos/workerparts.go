@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
@@ -78,13 +79,16 @@ func (w *workerBooks) partsSettled(ctx context.Context, status api.Worker, relea
 	if err != nil {
 		return err
 	}
+	if config.WorkerParts == fsm.PartsOfManager {
+		wanted = w.spreadParts()
+	}
 	if !config.HasRanges() {
-		wanted = []fsm.ShardList{{}}
+		wanted = append(wanted, fsm.ShardList{})
 	}
 	if !slices.Equal(partNames(supervised), partNames(wanted)) {
 		return fmt.Errorf("worker_parts is %q, and the nodes run %q", config.WorkerParts, partNames(supervised))
 	}
-	if config.HasRanges() {
+	if config.WorkerParts != "" {
 		return w.balanced(status)
 	}
 	return nil
@@ -166,6 +170,48 @@ func (w *workerBooks) judgeOverlaps() {
 			}
 		}
 	}
+}
+
+// judgeCanaries checks that a supervisor starts a release for a second part only when one part has run it for the
+// canary's time. The caller holds w.mu.
+func (w *workerBooks) judgeCanaries() {
+	earlier := map[uint64][]*workerStart{} // by deploy
+	isJudged := map[uint64]bool{}
+	for _, s := range w.starts {
+		if s.Shards.IsZero() || s.Parent != nil || isJudged[s.deploy] {
+			continue
+		}
+		canaries := earlier[s.deploy]
+		if len(canaries) == 0 || fsm.PartConsumer(canaries[0].Shards) == fsm.PartConsumer(s.Shards) {
+			earlier[s.deploy] = append(canaries, s)
+			continue
+		}
+		isJudged[s.deploy] = true
+		hasPassed := func(canary *workerStart) bool {
+			due := canary.at.Add(canaryTime)
+			return due.Before(s.at) && (canary.endedAt.IsZero() || canary.endedAt.After(due))
+		}
+		if slices.ContainsFunc(canaries, hasPassed) {
+			w.r.did("canary")
+		} else if w.needsCanary(w.deploymentOf(s.deploy), s.at) {
+			w.r.violate("release %d reaches a second part at %.1fs, though its canary of %.1fs hasn't passed",
+				s.Release, w.r.since(s.at), w.r.since(canaries[0].at))
+		}
+	}
+}
+
+// needsCanary reports whether nothing has called for a switch of all parts at once, between a deploy and a time.
+func (w *workerBooks) needsCanary(d deployment, until time.Time) bool {
+	meanwhile := span{d.at, until}
+	if d.at.IsZero() || d.code == codeMigrates || w.r.mayLoseNode(meanwhile) {
+		return false
+	}
+	wasStopped := slices.ContainsFunc(w.stops, func(stop *workerStop) bool { return stop.possible.meets(meanwhile) })
+	w.r.mu.Lock()
+	defer w.r.mu.Unlock()
+	return !wasStopped && !slices.ContainsFunc(w.r.records, func(x record) bool {
+		return x.kind.name == "worker-parts" && meanwhile.meets(span{x.begun, x.end.Add(commitTime)})
+	})
 }
 
 // crashLimit is the number of crashes after which an event that was running in all of them is given up.

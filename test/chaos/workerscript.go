@@ -19,7 +19,7 @@ import (
 	"github.com/botnode/botnode/internal/testkit/testworker"
 )
 
-// The worker's files. Its code is one word, which says how the release behaves.
+// The worker's files. Its code is a word, which says how the release behaves, and the id of its deploy.
 const (
 	codeFile     = "bot.js"
 	dataFolder   = "data"
@@ -29,9 +29,10 @@ const (
 
 // The ways in which a release behaves.
 const (
-	codeWorks   = "works"
-	codeExits   = "exits"   // before it logs in
-	codeCrashes = "crashes" // at each message
+	codeWorks    = "works"
+	codeMigrates = "migrates" // and then works
+	codeExits    = "exits"    // before it logs in
+	codeCrashes  = "crashes"  // at each message
 )
 
 // workerState is what the worker loads at its start, keeps in memory, and saves as a whole after each change. Such a
@@ -45,19 +46,35 @@ type workerState struct {
 // workerProgram is one process of the worker.
 type workerProgram struct {
 	*testworker.Process
-	books *workerBooks
-	code  string
-	state workerState
+	books    *workerBooks
+	code     string
+	deploy   uint64
+	launched time.Time
+	exchange *exchange // nil unless it is the child of a spread manager
+	state    workerState
 }
 
 // script is the worker's main function.
 func (w *workerBooks) script(process *testworker.Process) {
-	p := &workerProgram{Process: process, books: w, state: workerState{Keys: map[string][]string{}}}
+	if process.Exec != nil {
+		w.execScript(process)
+		return
+	}
+	p := &workerProgram{
+		Process: process, books: w, launched: time.Now(), state: workerState{Keys: map[string][]string{}},
+	}
 	rng := rand.New(rand.NewPCG(w.r.o.seed, w.launches.Add(1)-1))
 	p.Sleep(between(rng, 50*time.Millisecond, 800*time.Millisecond))
 	p.Do(p.load)
 	if p.code == codeExits {
 		p.Exit(1)
+	}
+	if p.Spreads || p.IsSpreadChild {
+		p.exchange = newExchange(p)
+		if !p.IsSpreadChild {
+			p.exchange.serve()
+		}
+		p.Go(p.exchange.serve)
 	}
 	if children := w.chooseChildren(process, rng); len(children) > 0 {
 		p.Manage(children, w.script)
@@ -66,7 +83,9 @@ func (w *workerBooks) script(process *testworker.Process) {
 }
 
 func (p *workerProgram) load() {
-	p.code = string(p.read(codeFile))
+	if _, err := fmt.Sscan(string(p.read(codeFile)), &p.code, &p.deploy); err != nil {
+		p.books.r.violate("the worker starts without its code: %v", err)
+	}
 	if saved := p.read(stateFile); saved != nil {
 		if err := json.Unmarshal(saved, &p.state); err != nil {
 			p.books.r.violate("the worker starts with a broken file: %v", err)
@@ -185,6 +204,7 @@ func (p *workerProgram) onCommand(e *testworker.Event) error {
 		// Reruns promise an answer only for work that a listener awaits.
 		isDetached: n%3 == 0 && !p.books.r.o.reruns,
 	}
+	j.callsAcrossShards = p.IsSpreadChild && !j.isDetached
 	switch interaction.Data.Name {
 	case testbot.SlowCommand:
 		j.takes = testbot.SlowCommandTime
@@ -201,6 +221,8 @@ type workerJob struct {
 	answer func() error
 	// isDetached means that the listener doesn't await the work, so the event is finished at once.
 	isDetached bool
+	// callsAcrossShards means that the job needs a reply from each part before it takes effect.
+	callsAcrossShards bool
 }
 
 // work is a listener's run.
@@ -222,6 +244,9 @@ func (p *workerProgram) work(e *testworker.Event, j workerJob) error {
 func (p *workerProgram) finish(run *listenerRun, j workerJob) error {
 	o := p.books.r.o
 	p.Sleep(j.takes)
+	if j.callsAcrossShards {
+		p.books.noteCall(run, p.exchange.callAcrossShards)
+	}
 	p.Do(func() {
 		usesFile := !o.parts // the books stand for the database that parts share
 		isRepeat := o.reruns && slices.Contains(p.state.Keys[j.name], run.key)

@@ -63,26 +63,36 @@ func (p *Process) Serve(intents discord.Intents, listener Listener) {
 	p.awaitEnd()
 }
 
-func (l *library) host() string { return strings.TrimPrefix(l.url, "http://") }
+func (p *Process) host() string { return strings.TrimPrefix(p.url, "http://") }
 
-func (l *library) openLink() error {
-	for l.link == nil {
-		l.awaitTurn()
-		conn, err := l.dial(l.life, "tcp", l.host())
+// connect opens a link at a path, and sends the hello.
+func (p *Process) connect(path string, hello link.Message) (opened *link.Conn, err error) {
+	for opened == nil {
+		p.awaitTurn()
+		conn, err := p.dial(p.life, "tcp", p.host())
 		if err != nil {
-			return err
+			return nil, err
 		}
-		l.link, err = link.Open(conn, l.host(), link.PathAddon, l.key)
+		opened, err = link.Open(conn, p.host(), path, p.key)
 		refusal, refused := errors.AsType[*link.RefusedError](err)
 		if refused && refusal.Status == http.StatusServiceUnavailable {
-			l.Sleep(retryAfter)
+			p.Sleep(retryAfter)
 		} else if err != nil {
-			return err
+			return nil, err
 		}
 	}
-	l.report(link.Message{
+	p.awaitTurn()
+	return opened, opened.Send(hello)
+}
+
+func (l *library) openLink() error {
+	opened, err := l.connect(link.PathAddon, link.Message{
 		Op: link.OpHello, Library: "script", Confirms: true, Shards: l.Shards.IDs, TotalShards: l.Shards.Total,
 	})
+	if err != nil {
+		return err
+	}
+	l.link = opened
 	welcome, err := l.link.Receive(0)
 	if err != nil {
 		return err

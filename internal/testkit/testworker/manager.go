@@ -41,6 +41,7 @@ func (p *Process) fork(shards fsm.ShardList, script Script) (child *Process) {
 		child = newProcess(p.system, &worker.Place{Dir: p.Dir, Release: p.Release, Output: p.output}, p.url, p.key)
 		child.Shards = shards
 		child.Parent = p
+		child.Variables = p.Variables
 		p.children = append(p.children, child)
 		child.run(script)
 	})
