@@ -152,7 +152,8 @@ func (p *Process) Request(e *Event, method, path string, body any) error {
 	request.Header.Set("Content-Type", "application/json")
 	request.Header.Set(link.HeaderEvent, strconv.FormatUint(e.Position, 10))
 	p.awaitTurn()
-	defer p.awaitTurn()
+	// A node that is killed loses its sockets just before its processes end, within one instant of the virtual clock.
+	defer p.Sleep(time.Nanosecond)
 	response, err := p.client.Do(request)
 	if err != nil {
 		return err
