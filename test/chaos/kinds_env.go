@@ -43,33 +43,21 @@ func changeEnv(r *run, f fault) (string, func(), error) {
 	return fmt.Sprintf("%s is set; with a restart: %v", name, change.restarts), func() {}, nil
 }
 
-// lacks reports whether a process lacks a change that no restore may have undone.
-func (w *workerBooks) lacks(s *workerStart, change variableChange) bool {
-	return !slices.Contains(s.Variables, change.pair) && !w.r.restoreMayUndo(change.span)
-}
-
-// allHaveVariables returns an error while a process lives that a change has yet to restart.
-func (w *workerBooks) allHaveVariables() error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for _, change := range w.variables {
-		for _, s := range w.starts {
-			if change.restarts && s.Alive() && w.lacks(s, change) {
-				return fmt.Errorf("the worker's process%s runs without %s", describePart(s.Process), change.pair)
-			}
-		}
-	}
-	return nil
-}
-
-// judgeVariables checks that each process which a supervisor has started after a change has that change. Its node may
-// have learned of the change a moment later than the operator, or much later during a fault. The caller holds w.mu.
+// judgeVariables checks that a process has each change from before its start, and that a change with a restart has
+// replaced all older processes in the end. A node may learn of a change a moment later than the operator, or much later
+// during a fault. A child inherits the variables of its manager. The caller holds w.mu.
 func (w *workerBooks) judgeVariables() {
 	for _, change := range w.variables {
 		for _, s := range w.starts {
+			if slices.Contains(s.Variables, change.pair) || w.r.restoreMayUndo(change.span) {
+				continue
+			}
 			isLater := s.Parent == nil && s.launched.After(change.to.Add(moment))
-			if isLater && w.lacks(s, change) && !w.r.mayLoseNode(span{change.from, s.launched}) {
+			if isLater && !w.r.mayLoseNode(span{change.from, s.launched}) {
 				w.r.violate("the worker's process%s starts at %.1fs without %s, which was set at %.1fs",
+					describePart(s.Process), w.r.since(s.launched), change.pair, w.r.since(change.to))
+			} else if change.restarts && s.Alive() {
+				w.r.violate("the worker's process%s of %.1fs wasn't restarted for %s, which was set at %.1fs",
 					describePart(s.Process), w.r.since(s.launched), change.pair, w.r.since(change.to))
 			}
 		}

@@ -4,14 +4,12 @@ package chaos
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/errs"
 )
 
 // This file has `botnode stop` and `botnode resume`, with their checks.
@@ -26,12 +24,14 @@ type workerStop struct{ possible, certain span }
 // restore brings back the backup's stop.
 func stopWorker(r *run, f fault) (string, func(), error) {
 	w := r.worker
-	if w.stopIsInDoubt.Load() || !r.backups.TryLock() {
+	if !r.backups.TryLock() {
 		return "", nil, fmt.Errorf("%w: another stop or a restore is under way", errSkipped)
 	}
 	stop := &workerStop{possible: span{from: time.Now()}}
 	r.noteMoment("stop", f)
-	stoppedAt := w.insistOnStop("the worker isn't stopped", func(ctx context.Context, n *node) error {
+	var stoppedAt *node
+	r.insist("the worker isn't stopped", func(ctx context.Context, n *node) error {
+		stoppedAt = n
 		_, err := n.client.Worker().Stop(ctx, api.StopOptions{})
 		return err
 	})
@@ -45,31 +45,15 @@ func stopWorker(r *run, f fault) (string, func(), error) {
 		cancel()
 		watcher.Wait()
 		stop.certain.to = time.Now()
-		w.insistOnStop("the worker isn't resumed", func(ctx context.Context, n *node) error {
+		r.insist("the worker isn't resumed", func(ctx context.Context, n *node) error {
 			_, err := n.client.Worker().Resume(ctx)
 			return err
 		})
 		stop.possible.to = time.Now()
-		if w.stopIsInDoubt.Load() {
-			stop.possible.to = r.started.Add(r.o.length + r.o.idleTime + healLimit + drainLimit)
-		}
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.stops = append(w.stops, stop)
 	}, nil
-}
-
-// insistOnStop is run.insist for a stop or a resume. It returns the node that has accepted the request.
-func (w *workerBooks) insistOnStop(otherwise string, ask func(context.Context, *node) error) (last *node) {
-	w.r.insist(otherwise, func(ctx context.Context, n *node) error {
-		last = n
-		err := ask(ctx, n)
-		if errors.Is(err, errs.ErrUnknownOutcome) || ctx.Err() != nil {
-			w.stopIsInDoubt.Store(true)
-		}
-		return err
-	})
-	return last
 }
 
 // watchStop checks that no process runs from the moment at which `botnode stop` would return, until ctx ends.

@@ -19,8 +19,6 @@ type workerBooks struct {
 	r        *run
 	launches atomic.Uint64 // counts the processes, even those that have ended before they loaded
 	deploys  sync.Map      // of each deploy's id to its deployment
-	// stopIsInDoubt is set once a stop or a resume has had an unknown outcome. It may take effect at any later time.
-	stopIsInDoubt atomic.Bool
 	// asksForKeys brings reruns back without the judge's knowledge: a planted fault that must be found.
 	asksForKeys atomic.Bool
 

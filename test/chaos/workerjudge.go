@@ -27,13 +27,6 @@ func (w *workerBooks) settled(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if status.Stop != nil && w.stopIsInDoubt.Load() {
-		_, err := client.Worker().Resume(ctx)
-		return errors.Join(errors.New("the worker was still stopped"), err)
-	}
-	if err := w.allHaveVariables(); err != nil {
-		return err
-	}
 	running := w.running()
 	switch {
 	case running == nil || status.State != "active" || status.Unfinished > 0 || releases.Next != 0:
