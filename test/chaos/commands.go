@@ -84,7 +84,9 @@ func (c *commands) judge(effects map[string]int) {
 	}
 	shown := c.r.posts()
 	acknowledged := c.acknowledged()
+	givenUp := map[sim.ID]bool{}
 	for _, x := range c.all {
+		givenUp[x.id] = c.r.worker != nil && c.r.worker.isDead(commandJob(x.n))
 		if acknowledged[x.id] {
 			c.r.result.commands++
 		}
@@ -97,8 +99,8 @@ func (c *commands) judge(effects map[string]int) {
 	}
 	for _, p := range c.r.cluster.Sim.Ledger().Posted() {
 		word, _, _ := strings.Cut(p.Content, " ")
-		isExpected := slices.Contains([]string{"answer", "follow-up", "…"}, word) || (runsOnce && isNotice(p)) ||
-			p.Content == api.DefaultNotice
+		isNoticeOfWorker := p.Content == api.DefaultNotice || (isNotice(p) && (runsOnce || givenUp[p.Interaction]))
+		isExpected := isNoticeOfWorker || slices.Contains([]string{"answer", "follow-up", "…"}, word)
 		if p.Interaction != 0 && !isExpected {
 			c.r.violate("a user is told at %.1fs: %q", c.r.since(p.At), p.Content)
 		}

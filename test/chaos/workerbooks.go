@@ -32,7 +32,7 @@ type workerBooks struct {
 	variables []variableChange
 	stops     []*workerStop
 	execs     map[uint64]*execRun // by execOrder.ID
-	deadJobs  map[string]bool     // those that excuseDeadLetter has excused
+	deadJobs  map[string]bool     // those that excuseDeadLetter or excuseCalls has excused
 }
 
 // workerStart is a process that has loaded its files.
@@ -60,6 +60,7 @@ type listenerRun struct {
 	isAwaited           bool              // else the listener has returned at once, and left the job running
 	began, saved, ended time.Time
 	call                span // its call across shards
+	lacksPeer           bool // excuseCalls has excused that call
 	err                 error
 }
 
@@ -146,7 +147,7 @@ func (w *workerBooks) running() *workerStart {
 }
 
 // signsOfLife are the moments at which a listener has ended, or a release that can't answer was started, and the times
-// for which an operator has stopped the worker.
+// for which an operator has stopped the worker, or an excused call has held it up.
 func (w *workerBooks) signsOfLife() (moments []span) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -158,6 +159,9 @@ func (w *workerBooks) signsOfLife() (moments []span) {
 	for _, runs := range w.runs {
 		for _, run := range runs {
 			moments = append(moments, span{run.ended, run.ended})
+			if run.lacksPeer {
+				moments = append(moments, run.call)
+			}
 		}
 	}
 	for _, stop := range w.stops {
@@ -172,7 +176,7 @@ func (w *workerBooks) signsOfLife() (moments []span) {
 }
 
 // hasGivenUp reports whether a listener of a job has ended with an error, which finishes its event, or whether the job
-// is an excused dead letter. w may be nil.
+// is excused. w may be nil.
 func (w *workerBooks) hasGivenUp(job string) bool {
 	if w == nil {
 		return false

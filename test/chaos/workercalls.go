@@ -182,6 +182,37 @@ func (x *exchange) write() {
 	}
 }
 
+// excuseCalls finds the calls across shards that never ended because a process which they need was lost. While the
+// worker's processes end, no other takes its place, so the caller waits until its drain's time is over.
+func (w *workerBooks) excuseCalls() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	needed := append(w.spreadParts(), fsm.ShardList{})
+	for job, runs := range w.runs {
+		for _, run := range runs {
+			wasLost := func(shards fsm.ShardList) bool { return w.wasLost(shards, run.start.endedAt) }
+			hangs := !run.call.from.IsZero() && run.call.to.IsZero() && !run.start.Alive()
+			if hangs && !run.start.mayHaveCrashed() && slices.ContainsFunc(needed, wasLost) {
+				run.call.to = run.start.endedAt
+				run.lacksPeer = true
+				w.deadJobs[job] = true
+				w.r.did("call-without-peer")
+			}
+		}
+	}
+}
+
+// wasLost reports whether the last process of a spread manager or of its child before a time was lost by then.
+func (w *workerBooks) wasLost(shards fsm.ShardList, by time.Time) bool {
+	for _, s := range slices.Backward(w.starts) {
+		if (s.Spreads || s.IsSpreadChild) && s.at.Before(by) && fsm.PartConsumer(s.Shards) == fsm.PartConsumer(shards) {
+			hasEnded := !s.Alive() && s.endedAt.Before(by)
+			return hasEnded && (s.mayHaveCrashed() || w.r.mayLoseNode(span{s.endedAt, s.life().to}))
+		}
+	}
+	return false
+}
+
 // judgeCalls checks that no call across shards waits for answerLimit. That time begins anew when a process crashes, and
 // doesn't pass while a node may be lost. The caller holds w.mu.
 func (w *workerBooks) judgeCalls() {
@@ -200,7 +231,7 @@ func (w *workerBooks) judgeCalls() {
 	w.r.mu.Unlock()
 	for job, runs := range w.runs {
 		for _, run := range runs {
-			if run.call.from.IsZero() {
+			if run.call.from.IsZero() || run.lacksPeer {
 				continue
 			}
 			for _, s := range uncovered(span{run.call.from, cmp.Or(run.call.to, run.start.endedAt, time.Now())}, excuses) {

@@ -3,6 +3,7 @@
 package chaos
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -193,24 +194,35 @@ func (w *workerBooks) judgeCanaries() {
 		}
 		if slices.ContainsFunc(canaries, hasPassed) {
 			w.r.did("canary")
-		} else if w.needsCanary(w.deploymentOf(s.deploy), s.at) {
+		} else if w.needsCanary(canaries[0], s) {
 			w.r.violate("release %d reaches a second part at %.1fs, though its canary of %.1fs hasn't passed",
 				s.Release, w.r.since(s.at), w.r.since(canaries[0].at))
 		}
 	}
 }
 
-// needsCanary reports whether nothing has called for a switch of all parts at once, between a deploy and a time.
-func (w *workerBooks) needsCanary(d deployment, until time.Time) bool {
-	meanwhile := span{d.at, until}
-	if d.at.IsZero() || d.code == codeMigrates || w.r.mayLoseNode(meanwhile) {
+// needsCanary reports whether the release of two processes had to be tried in the first. It hadn't if it has a
+// migration, or came while the worker was stopped or no part ran. A lost node or a new setting may end a canary too.
+func (w *workerBooks) needsCanary(first, next *workerStart) bool {
+	d := w.deploymentOf(first.deploy)
+	switching, trying := span{d.at, first.launched}, span{d.at, next.at}
+	if d.at.IsZero() || d.code == codeMigrates || w.r.mayLoseNode(trying) {
 		return false
 	}
-	wasStopped := slices.ContainsFunc(w.stops, func(stop *workerStop) bool { return stop.possible.meets(meanwhile) })
+	var lives []span
+	for _, s := range w.starts {
+		if !s.Shards.IsZero() {
+			lives = append(lives, span{s.at, cmp.Or(s.endedAt, time.Now())})
+		}
+	}
+	wasStopped := slices.ContainsFunc(w.stops, func(stop *workerStop) bool { return stop.possible.meets(switching) })
+	if wasStopped || len(uncovered(switching, lives)) > 0 {
+		return false
+	}
 	w.r.mu.Lock()
 	defer w.r.mu.Unlock()
-	return !wasStopped && !slices.ContainsFunc(w.r.records, func(x record) bool {
-		return x.kind.name == "worker-parts" && meanwhile.meets(span{x.begun, x.end.Add(commitTime)})
+	return !slices.ContainsFunc(w.r.records, func(x record) bool {
+		return x.kind.name == "worker-parts" && trying.meets(span{x.begun, x.end.Add(commitTime)})
 	})
 }
 
