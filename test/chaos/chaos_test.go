@@ -219,14 +219,15 @@ func schedule(t *testing.T, o options) []fault {
 
 // TestSearch runs seeds on the virtual clock, on all cores.
 func TestSearch(t *testing.T) {
-	seeds := seeds(5, 9, 40, 62)
+	seeds := seeds(3, 25, 33, 83)
 	results := make([]*result, len(seeds))
 	t.Cleanup(func() {
 		sum := total(t, results)
 		if *seedFlag != 0 || *seedsFlag != 0 || *listFlag || *kindsFlag != "" || slices.Contains(results, nil) {
 			return
 		}
-		const actions = "restore interrupt forget leave remove wipe demote deploy idle drop parts"
+		const actions = "restore interrupt forget leave remove wipe demote deploy idle drop parts " +
+			"stop exec exec-stop env route call"
 		for action := range strings.FieldsSeq(actions) {
 			if sum.actions[action] == 0 {
 				t.Errorf("none of the fixed seeds has the action %q: choose others with -chaos.list", action)

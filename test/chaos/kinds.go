@@ -127,7 +127,7 @@ var kinds = []kind{
 	{name: "net-drop-discord", weight: 4, network: true, begin: dropDiscordConnections},
 	{name: "net-drop-peers", weight: 4, network: true, begin: dropPeerConnections},
 
-	{name: "route", weight: 8, least: 12 * second, most: 60 * second, network: true, lasts: true, begin: breakRoute},
+	{name: "route", weight: 8, least: 2 * second, most: 60 * second, network: true, lasts: true, begin: breakRoute},
 
 	{name: "idle", weight: 5, least: 5 * second, most: 100 * second, idles: true, begin: idle},
 

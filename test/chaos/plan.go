@@ -53,7 +53,7 @@ func plan(seed uint64, length time.Duration, kinds []*kind, overlap int) []fault
 			f.at = max(at, end+calm)
 			length += f.length
 		}
-		if f.kind.lasts && f.at+calm < length {
+		if f.kind.lasts && f.at+f.kind.least+calm <= length {
 			f.length = min(f.length, length-calm-f.at)
 			out = append(out, f)
 			at += between(rng, 0, second)
