@@ -61,11 +61,12 @@ func execCommand(stops bool) func(*run, fault) (string, func(), error) {
 	return func(r *run, f fault) (string, func(), error) {
 		r.noteMoment(action, f)
 		order := execOrder{ID: f.seed, Takes: f.length, IsAlone: stops}
+		options := api.ExecOptions{Command: []string{"scripted", order.String()}, Stop: stops}
 		var client api.ExecClient
 		var started api.Exec
 		err := r.operate(f, func(ctx context.Context, n *node) (err error) {
 			client = n.deployer.Execs()
-			started, err = client.Start(ctx, api.ExecOptions{Command: []string{"scripted", order.String()}, Stop: stops})
+			started, err = client.Start(ctx, options)
 			return err
 		})
 		return action + " at " + started.Node, func() {
@@ -105,7 +106,7 @@ func (w *workerBooks) judgeMigrations() {
 			continue
 		}
 		if x := w.execs[s.deploy]; x == nil || !x.isComplete || x.to.After(s.launched) {
-			w.r.violate("release %d starts at %.1fs, before its migration is complete", s.Release, w.r.since(s.launched))
+			w.r.violate("release %d starts at %.1fs, before its migration is over", s.Release, w.r.since(s.launched))
 		}
 		w.r.did("start-migrated")
 	}

@@ -80,6 +80,10 @@ func (w *workerBooks) noProcessRuns(when string) bool {
 	return true
 }
 
+func (w *workerBooks) mayHaveBeenStopped(s span) bool {
+	return slices.ContainsFunc(w.stops, func(stop *workerStop) bool { return stop.possible.meets(s) })
+}
+
 // noteMoment counts an operator's action apart if it meets a canary.
 func (r *run) noteMoment(action string, f fault) {
 	_ = r.operate(f, func(ctx context.Context, n *node) error { // it is only a figure
@@ -109,7 +113,7 @@ func (c *commands) problemsOfStop(x command) (isRefused bool, problems []string)
 		return false, problems
 	}
 	c.r.did("refuse")
-	if !slices.ContainsFunc(w.stops, func(stop *workerStop) bool { return stop.possible.meets(span{x.at, notices[0]}) }) {
+	if !w.mayHaveBeenStopped(span{x.at, notices[0]}) {
 		problems = append(problems, "it got the notice of a stop, though there was none")
 	}
 	if _, hasBegun := w.lastRun(commandJob(x.n)); hasBegun {

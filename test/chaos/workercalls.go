@@ -192,10 +192,10 @@ func (w *workerBooks) excuseCalls() {
 		for _, run := range runs {
 			wasLost := func(shards fsm.ShardList) bool { return w.wasLost(shards, run.start.endedAt) }
 			hangs := !run.call.from.IsZero() && run.call.to.IsZero() && !run.start.Alive()
-			if hangs && !run.start.mayHaveCrashed() && slices.ContainsFunc(needed, wasLost) {
+			if hangs && slices.ContainsFunc(needed, wasLost) {
 				run.call.to = run.start.endedAt
 				run.lacksPeer = true
-				w.deadJobs[job] = true
+				w.deadJobs[job] = w.deadJobs[job] || !run.start.mayHaveCrashed()
 				w.r.did("call-without-peer")
 			}
 		}
@@ -205,7 +205,7 @@ func (w *workerBooks) excuseCalls() {
 // wasLost reports whether the last process of a spread manager or of its child before a time was lost by then.
 func (w *workerBooks) wasLost(shards fsm.ShardList, by time.Time) bool {
 	for _, s := range slices.Backward(w.starts) {
-		if (s.Spreads || s.IsSpreadChild) && s.at.Before(by) && fsm.PartConsumer(s.Shards) == fsm.PartConsumer(shards) {
+		if (s.Spreads || s.IsSpreadChild) && s.at.Before(by) && s.isOfPart(shards) {
 			hasEnded := !s.Alive() && s.endedAt.Before(by)
 			return hasEnded && (s.mayHaveCrashed() || w.r.mayLoseNode(span{s.endedAt, s.life().to}))
 		}
@@ -234,7 +234,8 @@ func (w *workerBooks) judgeCalls() {
 			if run.call.from.IsZero() || run.lacksPeer {
 				continue
 			}
-			for _, s := range uncovered(span{run.call.from, cmp.Or(run.call.to, run.start.endedAt, time.Now())}, excuses) {
+			wait := span{run.call.from, cmp.Or(run.call.to, run.start.endedAt, time.Now())}
+			for _, s := range uncovered(wait, excuses) {
 				if s.to.Sub(s.from) > answerLimit {
 					w.r.violate("the call across shards of %s waits from %.1fs to %.1fs, though no process is lost",
 						job, w.r.since(s.from), w.r.since(s.to))

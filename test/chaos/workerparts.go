@@ -33,6 +33,10 @@ func describePart(p *testworker.Process) string {
 	return fmt.Sprintf(" as the part %v/%d", p.Shards, p.Shards.Total)
 }
 
+func (s *workerStart) isOfPart(shards fsm.ShardList) bool {
+	return fsm.PartConsumer(s.Shards) == fsm.PartConsumer(shards)
+}
+
 // guildOf returns an event's guild, and checks that the guild is one of the process's own.
 func (w *workerBooks) guildOf(p *workerProgram, e *testworker.Event) discord.Snowflake {
 	var event struct {
@@ -183,7 +187,7 @@ func (w *workerBooks) judgeCanaries() {
 			continue
 		}
 		canaries := earlier[s.deploy]
-		if len(canaries) == 0 || fsm.PartConsumer(canaries[0].Shards) == fsm.PartConsumer(s.Shards) {
+		if len(canaries) == 0 || s.isOfPart(canaries[0].Shards) {
 			earlier[s.deploy] = append(canaries, s)
 			continue
 		}
@@ -202,7 +206,8 @@ func (w *workerBooks) judgeCanaries() {
 }
 
 // needsCanary reports whether the release of two processes had to be tried in the first. It hadn't if it has a
-// migration, or came while the worker was stopped or no part ran. A lost node or a new setting may end a canary too.
+// migration, or came while the worker was stopped or no part ran. A lost node or a new setting may end a canary too,
+// and a part that has crashed twice meanwhile doesn't wait for it.
 func (w *workerBooks) needsCanary(first, next *workerStart) bool {
 	d := w.deploymentOf(first.deploy)
 	switching, trying := span{d.at, first.launched}, span{d.at, next.at}
@@ -210,13 +215,16 @@ func (w *workerBooks) needsCanary(first, next *workerStart) bool {
 		return false
 	}
 	var lives []span
+	crashes := 0
 	for _, s := range w.starts {
 		if !s.Shards.IsZero() {
 			lives = append(lives, span{s.at, cmp.Or(s.endedAt, time.Now())})
 		}
+		if s.isOfPart(next.Shards) && s.mayHaveCrashed() && trying.meets(span{s.endedAt, s.endedAt}) {
+			crashes++
+		}
 	}
-	wasStopped := slices.ContainsFunc(w.stops, func(stop *workerStop) bool { return stop.possible.meets(switching) })
-	if wasStopped || len(uncovered(switching, lives)) > 0 {
+	if w.mayHaveBeenStopped(switching) || crashes >= 2 || len(uncovered(switching, lives)) > 0 {
 		return false
 	}
 	w.r.mu.Lock()
