@@ -76,6 +76,11 @@ func (r *run) judge(ctx context.Context) {
 	if err != nil {
 		r.violate("the cluster has not healed: %v", err)
 	}
+	if r.o.parts && len(r.restorations()) > 0 { // a restore brings back its backup's drain, which keeps parts away
+		for _, n := range r.cluster.nodes {
+			r.undrain(n)
+		}
+	}
 	if err := wait.Try(drainLimit, func() error { return r.drained(ctx) }); err != nil {
 		r.violate("not everything is handled: %v", err)
 	}

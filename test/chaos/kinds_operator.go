@@ -57,11 +57,13 @@ func transfer(r *run, f fault) (string, func(), error) {
 func drain(r *run, f fault) (string, func(), error) {
 	who := r.anyNode(f.rng())
 	err := r.operate(f, func(ctx context.Context, n *node) error { return n.client.Drain(ctx, who.ID, true) })
-	return who.ID + " is drained", func() {
-		r.insist(who.ID+" stays drained", func(ctx context.Context, n *node) error {
-			return n.client.Drain(ctx, who.ID, false)
-		})
-	}, err
+	return who.ID + " is drained", func() { r.undrain(who) }, err
+}
+
+func (r *run) undrain(who *node) {
+	r.insist(who.ID+" stays drained", func(ctx context.Context, n *node) error {
+		return n.client.Drain(ctx, who.ID, false)
+	})
 }
 
 // rotate replaces the cluster's authority, certificates and secret.
