@@ -25,7 +25,7 @@ type variableChange struct {
 func changeEnv(r *run, f fault) (string, func(), error) {
 	name, value := fmt.Sprint("FAULT_", f.n), fmt.Sprint("value-", f.seed)
 	change := variableChange{pair: name + "=" + value, span: span{from: time.Now()}, restarts: f.seed%3 != 0}
-	r.noteMoment("env", f)
+	r.noteCanary("env", f)
 	err := r.operate(f, func(ctx context.Context, n *node) error {
 		_, err := n.deployer.ChangeEnv(ctx, api.EnvChange{
 			Set: map[string]string{name: value}, NoRestart: !change.restarts,

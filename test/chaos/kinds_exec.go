@@ -59,7 +59,7 @@ func (w *workerBooks) execScript(p *testworker.Process) {
 func execCommand(stops bool) func(*run, fault) (string, func(), error) {
 	action := map[bool]string{false: "exec", true: "exec-stop"}[stops]
 	return func(r *run, f fault) (string, func(), error) {
-		r.noteMoment(action, f)
+		r.noteCanary(action, f)
 		order := execOrder{ID: f.seed, Takes: f.length, IsAlone: stops}
 		options := api.ExecOptions{Command: []string{"scripted", order.String()}, Stop: stops}
 		var client api.ExecClient

@@ -28,7 +28,7 @@ func stopWorker(r *run, f fault) (string, func(), error) {
 		return "", nil, fmt.Errorf("%w: another stop or a restore is under way", errSkipped)
 	}
 	stop := &workerStop{possible: span{from: time.Now()}}
-	r.noteMoment("stop", f)
+	r.noteCanary("stop", f)
 	var stoppedAt *node
 	r.insist("the worker isn't stopped", func(ctx context.Context, n *node) error {
 		stoppedAt = n
@@ -84,8 +84,8 @@ func (w *workerBooks) mayHaveBeenStopped(s span) bool {
 	return slices.ContainsFunc(w.stops, func(stop *workerStop) bool { return stop.possible.meets(s) })
 }
 
-// noteMoment counts an operator's action apart if it meets a canary.
-func (r *run) noteMoment(action string, f fault) {
+// noteCanary counts an operator's action apart if it meets a canary.
+func (r *run) noteCanary(action string, f fault) {
 	_ = r.operate(f, func(ctx context.Context, n *node) error { // it is only a figure
 		status, err := n.client.Worker().Status(ctx)
 		if status.Restart != nil && status.Restart.Step == api.StepCanary {
