@@ -206,11 +206,23 @@ func (x *run) watch(ctx context.Context) {
 		if started := x.processes.Load(); !isFresh && paused == nil && started != nil {
 			paused = *started
 			paused.Pause()
-		} else if isFresh && paused != nil {
+		} else if isFresh && paused != nil && x.mayResume(ctx) {
 			paused.Resume()
 			paused = nil
 		}
 	})
+}
+
+// mayResume reports whether the state still has the exec. A node that is in contact again may not have applied the
+// entry that has dropped the exec, and has let the worker start elsewhere.
+func (x *run) mayResume(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
+	defer cancel()
+	if x.r.o.Cluster.Sync(ctx) != nil {
+		return false
+	}
+	x.followState()
+	return x.aborted.Err() == nil
 }
 
 // followState ends the run if the state has dropped its exec, or needs the files for something else.
