@@ -219,7 +219,7 @@ func schedule(t *testing.T, o options) []fault {
 
 // TestSearch runs seeds on the virtual clock, on all cores.
 func TestSearch(t *testing.T) {
-	seeds := seeds(3, 25, 33, 83)
+	seeds := seeds(3, 25, 83, 99)
 	results := make([]*result, len(seeds))
 	t.Cleanup(func() {
 		sum := total(t, results)

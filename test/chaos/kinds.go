@@ -146,6 +146,14 @@ var kinds = []kind{
 	{name: "worker-part-kill", weight: 16, most: 3 * second, ofWorker: true, ofParts: true, begin: killPart},
 	{name: "worker-part-restart", weight: 6, most: 3 * second, ofWorker: true, ofParts: true, begin: restartPart},
 	{name: "worker-parts", weight: 16, most: 3 * second, ofWorker: true, ofParts: true, begin: changeParts},
+	{ // an exec or a change of a variable meets the canary
+		name: "worker-canary-exec", weight: 10, most: 3 * second, ofWorker: true, ofParts: true,
+		then: []string{"worker-e"}, begin: deployToCanary,
+	},
+	{
+		name: "worker-canary-stop", weight: 5, most: 3 * second, ofWorker: true, ofParts: true,
+		then: []string{"worker-stop"}, begin: deployToCanary,
+	},
 	{ // the guilds change their parts while one part is behind the others
 		name: "worker-part-behind", weight: 12, most: 3 * second, ofWorker: true, ofParts: true,
 		then: []string{"worker-parts"}, begin: killPart,

@@ -23,7 +23,7 @@ type variableChange struct {
 
 // changeEnv sets a variable, in one case of three with --no-restart.
 func changeEnv(r *run, f fault) (string, func(), error) {
-	name, value := fmt.Sprint("FAULT_", f.n), fmt.Sprint("value-", f.seed)
+	name, value := fmt.Sprint("FAULT_", f.seed), "is-set"
 	change := variableChange{pair: name + "=" + value, span: span{from: time.Now()}, restarts: f.seed%3 != 0}
 	r.noteCanary("env", f)
 	err := r.operate(f, func(ctx context.Context, n *node) error {

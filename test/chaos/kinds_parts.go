@@ -3,14 +3,18 @@
 package chaos
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"strconv"
+	"time"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/testkit/testworker"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // canaryTime is so short that a deploy rolls through all parts within a run.
@@ -62,6 +66,23 @@ func restartPart(r *run, f fault) (string, func(), error) {
 		r.did("restart a part")
 	}
 	return "the part with shard " + shard + " is restarted", func() {}, err
+}
+
+// deployToCanary deploys a release that works, and returns when its canary serves, or after five seconds.
+func deployToCanary(r *run, f fault) (string, func(), error) {
+	what, end, err := deploy(codeWorks)(r, f)
+	for limit := time.Now().Add(5 * second); err == nil && time.Now().Before(limit) && !r.isInCanary(f); {
+		time.Sleep(moment)
+	}
+	return what, end, err
+}
+
+// isInCanary reports false if the node that it asks doesn't answer.
+func (r *run) isInCanary(f fault) bool {
+	return nil == r.operate(f, func(ctx context.Context, n *node) error {
+		status, err := n.client.Worker().Status(ctx)
+		return cmp.Or(err, wait.That(status.Restart != nil && status.Restart.Step == api.StepCanary, "no canary"))
+	})
 }
 
 // changeParts gives the setting worker_parts another value.

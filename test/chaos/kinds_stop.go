@@ -86,13 +86,9 @@ func (w *workerBooks) mayHaveBeenStopped(s span) bool {
 
 // noteCanary counts an operator's action apart if it meets a canary.
 func (r *run) noteCanary(action string, f fault) {
-	_ = r.operate(f, func(ctx context.Context, n *node) error { // it is only a figure
-		status, err := n.client.Worker().Status(ctx)
-		if status.Restart != nil && status.Restart.Step == api.StepCanary {
-			r.did(action + "-in-canary")
-		}
-		return err
-	})
+	if r.isInCanary(f) {
+		r.did(action + "-in-canary")
+	}
 }
 
 // problemsOfStop checks that a command gets the notice of a stop only because of a stop, and never runs then, and that
