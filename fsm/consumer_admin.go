@@ -1,5 +1,7 @@
 package fsm
 
+import "slices"
+
 // RestartConsumer asks that a consumer's copies be replaced by new ones. The result's Version identifies the restart:
 // it has succeeded when Consumer.Started reaches that version, and has failed when Consumer.Failed does.
 //
@@ -30,13 +32,29 @@ func (c *RestartConsumer) apply(s *State) Result {
 	return c.change(s, func(b *Bot, consumer *Consumer) Result {
 		isNew := c.Version == consumer.Version+1
 		if isNew && consumer.Name == WorkerConsumer {
-			b.restartAll(c.Wait)
+			b.restartAll(s, c.Wait)
 		} else if isNew {
 			consumer.Version++
 			consumer.beginQuietWait(c.Wait)
 		}
 		return Result{Version: min(c.Version, consumer.Version)}
 	})
+}
+
+func (s *State) anyLastRestart() bool {
+	return slices.ContainsFunc(s.allConsumers(), func(c *Consumer) bool { return c.lastRestart > 0 })
+}
+
+func (s *State) encodeLastRestarts(w *writer) {
+	for _, c := range s.allConsumers() {
+		w.uint(c.lastRestart)
+	}
+}
+
+func (s *State) decodeLastRestarts(r *reader) {
+	for _, c := range s.allConsumers() {
+		c.lastRestart = r.uint()
+	}
 }
 
 // DropConsumer removes a consumer, so that the journal no longer keeps events for it. A worker goes with all its parts.

@@ -140,7 +140,7 @@ func (c *ChangeEnv) apply(s *State) Result {
 			return Result{}
 		}
 		if !isRepeat {
-			b.restartAll(c.Wait)
+			b.restartAll(s, c.Wait)
 		}
 		return Result{Version: worker.Version}
 	})

@@ -33,6 +33,7 @@ const (
 
 	extensionInterruptions uint64 = 25
 	extensionFullDisks     uint64 = 26
+	extensionLastRestarts  uint64 = 27
 )
 
 // extensions lists the state's extensions by number.
@@ -64,6 +65,7 @@ func (s *State) extensions() []extension {
 		{extensionParts, s.anyParts(), s.encodeParts, s.decodeParts},
 		{extensionInterruptions, s.anyInterruptions(), s.encodeInterruptions, s.decodeInterruptions},
 		{extensionFullDisks, s.anyDiskFacts(), s.encodeFullDisks, s.decodeFullDisks},
+		{extensionLastRestarts, s.anyLastRestart(), s.encodeLastRestarts, s.decodeLastRestarts},
 	}
 }
 

@@ -132,8 +132,8 @@ func (b *Bot) rollBack(state ReleaseState, why string) {
 }
 
 // restartWorker restarts the worker after the current release has changed. Copies that already run the current release
-// stay. The crashes that were counted against open events are forgotten, because crashes of other code say nothing
-// about an event.
+// stay, unless they are due for a restart anyway. The crashes that were counted against open events are forgotten,
+// because crashes of other code say nothing about an event.
 func (b *Bot) restartWorker() {
 	c := b.mainConsumer()
 	if c == nil {
@@ -143,7 +143,7 @@ func (b *Bot) restartWorker() {
 	b.keepTurns()
 	for i := range c.Copies {
 		cp := &c.Copies[i]
-		if cp.State > CopyOffered && cp.Release == b.Releases.Current {
+		if cp.State > CopyOffered && cp.Release == b.Releases.Current && cp.Version >= c.lastRestart {
 			cp.Version = c.Version
 		}
 		if cp.State == CopyActive && cp.Version == c.Version && !b.takesTurns(c) {

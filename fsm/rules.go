@@ -165,10 +165,11 @@ const (
 	rulesLargeBacklog = 9 // five minutes of events may wait for a consumer, and guilds that arrive count for little
 	rulesPutOnTrial   = 9 // a put of files doesn't end the trial of a release that has crashed
 
-	rulesFullDisk      = 10 // a worker avoids the nodes whose disks are full
-	rulesLastingCanary = 10 // a canary outlasts a stop of the worker, and the next deploy cancels its release
-	rulesRelaunch      = 10 // a part that a manager asks for again waits for the offers of all supervisors
-	rulesQuickRollback = 10 // a rollback switches all parts at once
+	rulesFullDisk       = 10 // a worker avoids the nodes whose disks are full
+	rulesLastingCanary  = 10 // a canary outlasts a stop of the worker, and the next deploy cancels its release
+	rulesRelaunch       = 10 // a part that a manager asks for again waits for the offers of all supervisors
+	rulesLastingRestart = 10 // a rollback doesn't call off a restart that is due
+	rulesQuickRollback  = 10 // a rollback switches all parts at once
 )
 
 // OldestHeldRules are the oldest rules at which an operator can keep a cluster with --hold-rules. Under these rules and

@@ -133,11 +133,12 @@ func TestWhenTheWholeWorkerEnds(t *testing.T) {
 		do   func(*partsBench)
 		want bool
 	}{
-		"a stop":          {func(b *partsBench) { b.must(stopWorker(0)) }, true},
-		"all nodes stop":  {leave(joe, mike, robert), true},
-		"a resume":        {func(b *partsBench) { b.must(stopWorker(0), resumeWorker(1)) }, false},
-		"only a node":     {leave(joe), false},
-		"a usual restart": {(*partsBench).restartAll, false},
+		"a stop":            {func(b *partsBench) { b.must(stopWorker(0)) }, true},
+		"all nodes stop":    {leave(joe, mike, robert), true},
+		"no more spreading": {func(b *partsBench) { b.configure("") }, true},
+		"a resume":          {func(b *partsBench) { b.must(stopWorker(0), resumeWorker(1)) }, false},
+		"only a node":       {leave(joe), false},
+		"a usual restart":   {(*partsBench).restartAll, false},
 	} {
 		b := runningParts(t, PartsOfManager, "3")
 		b.eachCopy(func(c *Consumer, cp Copy) { c.find(func(own *Copy) bool { return own.ID == cp.ID }).Exclusive = true })

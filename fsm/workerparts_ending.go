@@ -13,7 +13,10 @@ func (b *Bot) WholeWorkerEnds() bool {
 	}
 	_, hasLoneExec := b.LoneExec()
 	allSupervisorsLeave := !b.AnyWorkerCopy(func(cp *Copy) bool { return !cp.Leaving })
-	return main.Stop.InForce || hasLoneExec || b.Releases.awaitsMigration() || allSupervisorsLeave
+	isStopped := main.Stop.InForce || hasLoneExec || b.Releases.awaitsMigration()
+	hasManager := main.find(func(cp *Copy) bool { return cp.IsManager }) != nil
+	ceasesToSpread := hasManager && !b.SpreadsManager()
+	return isStopped || allSupervisorsLeave || ceasesToSpread
 }
 
 // AnyPartDrains reports whether a part that a supervisor has started is finishing its events.

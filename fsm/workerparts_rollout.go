@@ -73,9 +73,13 @@ func (x reconciler) isSettled(c *Consumer) bool {
 }
 
 // restartAll asks for a restart of the whole worker. wait is how long it may wait for a quiet moment.
-func (b *Bot) restartAll(wait WaitLimit) {
-	b.mainConsumer().Version++
-	b.mainConsumer().failedStarts = nil
+func (b *Bot) restartAll(s *State, wait WaitLimit) {
+	main := b.mainConsumer()
+	main.Version++
+	main.failedStarts = nil
+	if s.hasRules(rulesLastingRestart) {
+		main.lastRestart = main.Version
+	}
 	b.waitForQuiet(wait)
 }
 
@@ -164,14 +168,14 @@ func (x reconciler) giveTurn(c *Consumer, wait WaitLimit) {
 }
 
 // keepTurns is called when the current release has changed, and the worker's version was raised for that. The consumers
-// that run that release already need no turn.
+// that run that release already need no turn, unless they are due for a restart anyway.
 func (b *Bot) keepTurns() {
 	main := b.mainConsumer()
 	main.Rollout = Rollout{}
 	main.failedStarts = nil
 	for _, c := range b.ofWorker {
 		c.trialCrashes = 0
-		if b.takesTurns(c) && c.Turn.Release == b.Releases.Current {
+		if b.takesTurns(c) && c.Turn.Release == b.Releases.Current && c.Turn.Version >= main.lastRestart {
 			c.Turn.Version = main.Version
 		}
 	}

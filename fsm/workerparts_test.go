@@ -253,3 +253,20 @@ func TestPartsAreSpreadAtOnceAfterAMigration(t *testing.T) {
 	b.must(&BeginMigration{b.migration()}, &EndExec{ExecRef: b.migration()})
 	b.wantStarts("main 0 1 2")
 }
+
+// TestARollbackCallsOffNoRestart: the restart may be for a variable, which the old processes lack.
+func TestARollbackCallsOffNoRestart(t *testing.T) {
+	for _, c := range []struct{ setting, children, want string }{
+		{"3", "", "2 1 0"},
+		{PartsOfManager, "2", "1 0 main"},
+	} {
+		b := runningParts(t, c.setting, c.children)
+		b.deploy()
+		b.settle()
+		b.restartAll()
+		b.throughSnapshot()
+		b.starts = nil
+		b.judge("errors")
+		b.wantStarts(c.want)
+	}
+}

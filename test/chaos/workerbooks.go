@@ -32,7 +32,7 @@ type workerBooks struct {
 	variables []variableChange
 	stops     []*workerStop
 	execs     map[uint64]*execRun // by execOrder.ID
-	deadJobs  map[string]bool     // those that excuseDeadLetter or excuseCalls has excused
+	deadJobs  map[string]bool     // those that excuseDeadLetter has excused
 }
 
 // workerStart is a process that has loaded its files.
@@ -60,7 +60,7 @@ type listenerRun struct {
 	isAwaited           bool              // else the listener has returned at once, and left the job running
 	began, saved, ended time.Time
 	call                span // its call across shards
-	lacksPeer           bool // excuseCalls has excused that call
+	callHasFailed       bool
 	err                 error
 }
 
@@ -109,16 +109,20 @@ func (w *workerBooks) noteRun(p *workerProgram, e *testworker.Event, job string,
 }
 
 // noteCall makes a run's call across shards, and records its times.
-func (w *workerBooks) noteCall(run *listenerRun, call func()) {
-	note := func(at *time.Time) {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		*at = time.Now()
+func (w *workerBooks) noteCall(run *listenerRun, call func() bool) {
+	w.mu.Lock()
+	run.call.from = time.Now()
+	w.mu.Unlock()
+	hasSucceeded := call()
+	w.mu.Lock()
+	run.call.to = time.Now()
+	run.callHasFailed = !hasSucceeded
+	w.mu.Unlock()
+	if hasSucceeded {
+		w.r.did("call")
+	} else {
+		w.r.did("call-without-peer")
 	}
-	note(&run.call.from)
-	call()
-	note(&run.call.to)
-	w.r.did("call")
 }
 
 func (w *workerBooks) noteSave(run *listenerRun) {
@@ -159,9 +163,6 @@ func (w *workerBooks) signsOfLife() (moments []span) {
 	for _, runs := range w.runs {
 		for _, run := range runs {
 			moments = append(moments, span{run.ended, run.ended})
-			if run.lacksPeer {
-				moments = append(moments, run.call)
-			}
 		}
 	}
 	for _, stop := range w.stops {

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -39,13 +40,14 @@ type exchange struct {
 	received   map[uint64]int
 	unfinished map[uint64][]byte
 
-	mu       sync.Mutex // guards what follows
-	peers    []link.Peer
-	requests int
-	replied  map[int]bool
-	sent     map[uint64]int // counts the lines for each peer
-	unsent   []link.Message
-	changed  chan struct{} // closed and replaced at each change of the above
+	mu        sync.Mutex // guards what follows
+	peers     []link.Peer
+	callsFail bool
+	requests  int
+	replied   map[int]bool
+	sent      map[uint64]int // counts the lines for each peer
+	unsent    []link.Message
+	changed   chan struct{} // closed and replaced at each change of the above
 }
 
 func newExchange(p *workerProgram) *exchange {
@@ -87,7 +89,10 @@ func (x *exchange) serve() {
 			x.receive(m.Copy, m.Data)
 			continue
 		}
-		x.change(func() { x.peers = m.Peers })
+		x.change(func() {
+			x.peers = m.Peers
+			x.callsFail = m.CallsFail
+		})
 		if !hasLaunched {
 			hasLaunched = true
 			for _, shards := range x.p.books.spreadParts() {
@@ -131,18 +136,18 @@ func (x *exchange) has(id uint64) bool {
 	return slices.ContainsFunc(x.peers, func(peer link.Peer) bool { return peer.Copy == id })
 }
 
-// callAcrossShards returns when the manager has the replies of all parts.
-func (x *exchange) callAcrossShards() { x.ask(fsm.ShardList{}) }
+// callAcrossShards returns true when the manager has the replies of all parts, and false if the call has to fail.
+func (x *exchange) callAcrossShards() bool { return x.ask(fsm.ShardList{}) }
 
 // ask returns when the process with some shards has replied; a manager has none. As the add-on does, it waits for such
-// a process, and asks the next one if that goes. Unlike the add-on it never gives up, so that the judge sees a hang.
-func (x *exchange) ask(shards fsm.ShardList) {
+// a process, and asks the next one if that goes. It gives up only if its node says so, so that the judge sees a hang.
+func (x *exchange) ask(shards fsm.ShardList) (hasReplied bool) {
 	var request int
 	x.change(func() {
 		x.requests++
 		request = x.requests
 	})
-	for hasReplied := false; !hasReplied; {
+	for mustFail := false; !hasReplied && !mustFail; {
 		var id uint64
 		x.await(func() bool {
 			for _, peer := range x.peers {
@@ -150,14 +155,19 @@ func (x *exchange) ask(shards fsm.ShardList) {
 					id = peer.Copy
 				}
 			}
-			return id != 0
+			mustFail = x.callsFail
+			return id != 0 || mustFail
 		})
+		if mustFail {
+			break
+		}
 		x.send(id, wordRequest, request)
 		x.await(func() bool {
 			hasReplied = x.replied[request]
-			return hasReplied || !x.has(id)
+			return hasReplied || !x.has(id) || x.callsFail
 		})
 	}
+	return hasReplied
 }
 
 func (x *exchange) send(peer uint64, word string, request int) {
@@ -182,32 +192,24 @@ func (x *exchange) write() {
 	}
 }
 
-// excuseCalls finds the calls across shards that never ended because a process which they need was lost. While the
-// worker's processes end, no other takes its place, so the caller waits until its drain's time is over.
-func (w *workerBooks) excuseCalls() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	needed := append(w.spreadParts(), fsm.ShardList{})
-	for job, runs := range w.runs {
-		for _, run := range runs {
-			wasLost := func(shards fsm.ShardList) bool { return w.wasLost(shards, run.start.endedAt) }
-			hangs := !run.call.from.IsZero() && run.call.to.IsZero() && !run.start.Alive()
-			if hangs && slices.ContainsFunc(needed, wasLost) {
-				run.call.to = run.start.endedAt
-				run.lacksPeer = true
-				w.deadJobs[job] = w.deadJobs[job] || !run.start.mayHaveCrashed()
-				w.r.did("call-without-peer")
-			}
+// mayLackProcess reports whether a spread manager or one of its children may have been down or restarting at a time. A
+// stop, an exec or a broken route is no reason for that. The caller holds w.mu.
+func (w *workerBooks) mayLackProcess(at time.Time) bool {
+	since := at.Add(-answerLimit)
+	isRecent := func(t time.Time) bool { return t.After(since) && !t.After(at) }
+	for _, s := range w.starts {
+		if isRecent(s.launched) || (s.mayHaveCrashed() && isRecent(s.endedAt)) {
+			return true
 		}
 	}
-}
-
-// wasLost reports whether the last process of a spread manager or of its child before a time was lost by then.
-func (w *workerBooks) wasLost(shards fsm.ShardList, by time.Time) bool {
-	for _, s := range slices.Backward(w.starts) {
-		if (s.Spreads || s.IsSpreadChild) && s.at.Before(by) && s.isOfPart(shards) {
-			hasEnded := !s.Alive() && s.endedAt.Before(by)
-			return hasEnded && (s.mayHaveCrashed() || w.r.mayLoseNode(span{s.endedAt, s.life().to}))
+	w.r.mu.Lock()
+	defer w.r.mu.Unlock()
+	for _, x := range w.r.records {
+		isHarmless := slices.ContainsFunc([]string{"worker-stop", "worker-exec", "route"}, func(prefix string) bool {
+			return strings.HasPrefix(x.kind.name, prefix)
+		})
+		if !isHarmless && x.begun.Before(at) && x.end.After(since) {
+			return true
 		}
 	}
 	return false
@@ -231,8 +233,12 @@ func (w *workerBooks) judgeCalls() {
 	w.r.mu.Unlock()
 	for job, runs := range w.runs {
 		for _, run := range runs {
-			if run.call.from.IsZero() || run.lacksPeer {
+			if run.call.from.IsZero() {
 				continue
+			}
+			if run.callHasFailed && !w.mayLackProcess(run.call.to) {
+				w.r.violate("the call across shards of %s fails at %.1fs, though all processes have served",
+					job, w.r.since(run.call.to))
 			}
 			wait := span{run.call.from, cmp.Or(run.call.to, run.start.endedAt, time.Now())}
 			for _, s := range uncovered(wait, excuses) {

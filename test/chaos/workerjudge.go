@@ -49,7 +49,6 @@ func (w *workerBooks) judge(ctx context.Context, fates []fate) (effects map[stri
 	if err != nil {
 		w.r.violate("the worker's file: %v", err)
 	}
-	w.excuseCalls()
 	shown := w.r.posts()
 	for _, m := range fates {
 		if !isForWorker(m.n) {

@@ -153,3 +153,30 @@ func TestRollbackOfASilentRelease(t *testing.T) {
 		t.Errorf("the rollback took %v, and a restart %v", rollback, restart)
 	}
 }
+
+// TestCallFailsAtAStopWithoutAPart stops the bot while a command waits for a part that is still starting.
+func TestCallFailsAtAStopWithoutAPart(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("long form: the search of test/chaos covers the nodes' side")
+	}
+	for _, k := range shardedKinds[:2] {
+		t.Run(k.name, func(t *testing.T) {
+			total := 2 * k.perProcess()
+			b := newSpreadBot(t, k.manager, "manager", total, 2)
+			other := fmt.Sprint(k.perProcess())
+			b.closeGate("shard-" + other)
+			b.begin(b.living(), "restart", "--now", "--part", other)
+			wait.Until(t, "the other part starts", func() bool { return b.countCalls("started") == 3 })
+			_, err := b.say(sim.Say{Channel: b.channelOf(0, total), Content: "!late call"})
+			b.Must(err)
+			wait.Until(t, "the command runs", func() bool { return b.countCalls("waits") == 1 })
+			began := time.Now()
+			b.run(0, "stop")
+			if took := time.Since(began); took > 10*time.Second {
+				t.Errorf("the stop took %v", took)
+			}
+			b.Must(b.says("one of its other processes is gone", "errors"))
+		})
+	}
+}

@@ -44,6 +44,7 @@ const (
 	OpLaunch = "launch"
 	// OpPeers, from the node, lists the copies that the process can send data to: for a manager its children, and for a
 	// child its manager. It is sent again when the list changes. A manager gets the first one when it is active.
+	// CallsFail tells a child that the bot is ending, and that the manager or another child is gone already.
 	OpPeers = "peers"
 	// OpData, in both directions, has the next bytes of the stream between the process and the copy with the id Copy.
 	// While both copies last, each byte arrives once, and in order.

@@ -160,8 +160,9 @@ type Message struct {
 	// Replaces, in launch, restarts a part that runs already.
 	Replaces bool `json:"replaces,omitempty"`
 	// Peers are those of OpPeers, and Data the bytes of OpData.
-	Peers []Peer `json:"peers,omitempty"`
-	Data  []byte `json:"data,omitempty"`
+	Peers     []Peer `json:"peers,omitempty"`
+	CallsFail bool   `json:"calls_fail,omitempty"` // in peers
+	Data      []byte `json:"data,omitempty"`
 	// Exits, in final, means that the event ends the process with an error.
 	Exits bool `json:"exits,omitempty"`
 	// Why is a text for people. In stop it is the reason, if the stop wasn't planned. In ended it says how the copy has

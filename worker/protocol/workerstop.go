@@ -184,7 +184,7 @@ func (c *WorkerCopy) releaseSIGTERMs() {
 // stays because another part's last events may call it.
 func (c *WorkerCopy) staysForOtherParts(state *fsm.State) bool {
 	_, isListed := consumerOf(state, c.Ref).Copy(c.ID)
-	if !isListed || c.isChild() || c.shutdown.isUnplanned() || c.processes.haveEnded() {
+	if !isListed || !c.status.hasServed || c.isChild() || c.shutdown.isUnplanned() || c.processes.haveEnded() {
 		return false
 	}
 	b := state.Bot(c.Ref.Bot)

@@ -22,7 +22,10 @@ const LINE_FEED = 10;
  * @typedef {{ message?: unknown, exit?: number, dismissed?: boolean }} Envelope
  */
 
-/** Emits "peers" with the list of peers whenever that changes, and "envelope" with a peer's id and its Envelope. */
+/**
+ * Emits "peers" with the list of peers and whether calls across shards have to fail, whenever either changes. Emits
+ * "envelope" with a peer's id and its Envelope.
+ */
 class Channel extends EventEmitter {
   /** @type {import('node:net').Socket | undefined} */
   #socket;
@@ -72,8 +75,8 @@ class Channel extends EventEmitter {
     const lines = createInterface({ input: socket });
     lines.on('error', () => socket.destroy());
     lines.on('line', (line) => {
-      const { op, peers, copy, data } = JSON.parse(line);
-      if (op === 'peers') this.emit('peers', peers ?? []);
+      const { op, peers, calls_fail: callsFail, copy, data } = JSON.parse(line);
+      if (op === 'peers') this.emit('peers', peers ?? [], Boolean(callsFail));
       if (op === 'data') this.#receive(copy, Buffer.from(data, 'base64'));
     });
     socket.on('end', () => socket.destroy());

@@ -33,10 +33,12 @@ function connectToManager() {
   let readyMessage;
   /** @type {number | undefined} the manager that has ended this process. Its word may come before it is the peer. */
   let dismissedBy;
+  let callsFail = false;
 
   // The successor of this process starts only when the events here are finished, so those must not wait for it.
-  const failIfDismissed = () => {
+  const failHopelessCalls = () => {
     if (dismissedBy === outbox.peer) losses.emit('lost', new Error('the manager is ending this process'));
+    if (callsFail) losses.emit('lost', new Error('the bot is stopping, and one of its other processes is gone'));
   };
   const deliver = () => {
     if (emitter.listenerCount('message') === 0) return;
@@ -56,26 +58,29 @@ function connectToManager() {
   channel.on('envelope', (sender, /** @type {import('./channel.cjs').Envelope} */ { message, dismissed }) => {
     if (dismissed) {
       dismissedBy = sender;
-      failIfDismissed();
+      failHopelessCalls();
       return;
     }
     unread.push(message);
     deliver();
   });
-  channel.on('peers', (/** @type {import('./channel.cjs').Peer[]} */ [manager]) => {
+  channel.on('peers', (/** @type {import('./channel.cjs').Peer[]} */ [manager], /** @type {boolean} */ mustFail) => {
+    callsFail = mustFail;
     const earlier = outbox.peer;
     outbox.peer = manager?.copy ?? 0;
-    if (outbox.peer && readyMessage) channel.send(outbox.peer, JSON.stringify({ message: readyMessage }));
+    if (outbox.peer && outbox.peer !== earlier && readyMessage) {
+      channel.send(outbox.peer, JSON.stringify({ message: readyMessage }));
+    }
     outbox.flush();
-    failIfDismissed();
-    if (earlier) losses.emit('lost');
+    failHopelessCalls();
+    if (earlier && earlier !== outbox.peer) losses.emit('lost');
   });
   process.on('exit', (code) => {
     if (outbox.peer) channel.send(outbox.peer, JSON.stringify({ exit: Number(code) }));
   });
 
   const send = (/** @type {unknown} */ message, /** @type {unknown[]} */ ...more) => {
-    process.nextTick(failIfDismissed);
+    process.nextTick(failHopelessCalls);
     if (!saysReady(message)) return outbox.send(message, more);
     readyMessage = message;
     // Without a manager the message is left out of the outbox, since the next manager gets it anyway.
