@@ -45,7 +45,7 @@ type Consumer struct {
 	// Version counts the restarts that were asked for. Started is the version of the last copy that became active.
 	// Failed is the version of the last copy that crashed before it became active.
 	Version, Started, Failed uint64
-	// lastRestart is the version of a worker's last restart that wasn't for another release, as after `botnode env set`.
+	// lastRestart is the version of a worker's last restart that wasn't for a release, as after `botnode env set`.
 	lastRestart uint64
 	// Supervisor is the supervisor of the last active copy. A supervisor starts and stops the processes of copies.
 	Supervisor uint64

@@ -136,12 +136,17 @@ func TestWhenTheWholeWorkerEnds(t *testing.T) {
 		"a stop":            {func(b *partsBench) { b.must(stopWorker(0)) }, true},
 		"all nodes stop":    {leave(joe, mike, robert), true},
 		"no more spreading": {func(b *partsBench) { b.configure("") }, true},
-		"a resume":          {func(b *partsBench) { b.must(stopWorker(0), resumeWorker(1)) }, false},
-		"only a node":       {leave(joe), false},
-		"a usual restart":   {(*partsBench).restartAll, false},
+		"nor a manager": {func(b *partsBench) {
+			manager, _ := new(b.worker()).Active()
+			b.must(&UpdateCopy{ConsumerRef: theWorker, ID: manager.ID, State: CopyGone, Why: "killed"})
+			b.configure("")
+		}, true},
+		"a resume":        {func(b *partsBench) { b.must(stopWorker(0), resumeWorker(1)) }, false},
+		"only a node":     {leave(joe), false},
+		"a usual restart": {(*partsBench).restartAll, false},
 	} {
 		b := runningParts(t, PartsOfManager, "3")
-		b.eachCopy(func(c *Consumer, cp Copy) { c.find(func(own *Copy) bool { return own.ID == cp.ID }).Exclusive = true })
+		b.eachCopy(func(c *Consumer, _ Copy) { c.inState(CopyActive).Exclusive = true })
 		c.do(b)
 		if got := b.bot().WholeWorkerEnds(); got != c.want || !b.bot().AnyPartDrains() {
 			t.Errorf("%s: %t\n%s", name, got, b.describe())

@@ -89,8 +89,7 @@ func (ol *ownerLoop) dial(a protocol.Dial) {
 					zap.String("code", "gateway_unreachable"), zap.Error(err))
 			}
 			closed := protocol.Closed{Conn: a.Conn, Verdict: discord.VerdictResume}
-			var refusal *gateway.RefusedError
-			if errors.As(err, &refusal) {
+			if refusal, isRefused := errors.AsType[*gateway.RefusedError](err); isRefused {
 				closed.Refused = true
 				closed.RetryAfter = refusal.RetryAfter
 			}

@@ -13,7 +13,7 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-var only = flag.String("stops", "", "the kinds of stop, fault or deploy that are made, with commas between them; default all")
+var only = flag.String("stops", "", "the kinds of stop, fault or deploy to make, separated by commas; default all")
 
 // stop is a way in which a worker's process ends.
 type stop struct {

@@ -18,8 +18,8 @@ const (
 	severalUsers = 3
 	// suspicionTime is how long the other parts get to show the same trouble, and a command gets to be answered.
 	suspicionTime = 10 * time.Second
-	// oldErrorsCountFor is how long an error of an old release excuses the same one in a new release. Without a limit, one
-	// outage of a service would excuse each later release that can't reach it.
+	// oldErrorsCountFor is how long an error of an old release excuses the same one in a new release. Without a limit,
+	// one outage of a service would excuse each later release that can't reach it.
 	oldErrorsCountFor = 24 * time.Hour
 )
 
@@ -100,9 +100,9 @@ func (j *canary) suspectErrors(b *fsm.Bot, now Time) (suspicions []suspicion) {
 	return suspicions
 }
 
-// oldReleaseHasHad reports whether an earlier release has had the error of a group. It goes by the text and the command,
-// since a group also stands for a file and a function, whose names a release or its bundler may have changed. During the
-// canary any command counts, since the other parts' users may meet an outage in another one.
+// oldReleaseHasHad reports whether an earlier release has had the error of a group. It goes by the text and the
+// command, since a group also stands for a file and a function, whose names a release or its bundler may have changed.
+// During the canary any command counts, since the other parts' users may meet an outage in another one.
 func (j *canary) oldReleaseHasHad(b *fsm.Bot, g *fsm.ErrorGroup) bool {
 	return slices.ContainsFunc(b.Errors(), func(other *fsm.ErrorGroup) bool {
 		since := j.beganAtWall

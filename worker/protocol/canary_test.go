@@ -60,10 +60,11 @@ func (c *canaryRig) useAs(name string, answer int, users ...int) {
 func (c *canaryRig) fail(release uint64, place, text string, users ...int) {
 	command, _, _ := strings.Cut(place, "/")
 	for _, user := range users {
+		count := fsm.ReleaseUsers{Release: release, Users: fsm.DistinctOf(discord.Snowflake(user)), Last: c.wall()}
 		c.apply(&fsm.ReportErrors{Bot: "default", ID: c.index, Groups: fsm.ErrorList{{
 			ID: "at-" + place, Site: place, Place: place, Title: "TypeError", Handler: command, Text: text,
 			First: c.wall(), Last: c.wall(), Release: release,
-			ByRelease: []fsm.ReleaseUsers{{Release: release, Users: fsm.DistinctOf(discord.Snowflake(user)), Last: c.wall()}},
+			ByRelease: []fsm.ReleaseUsers{count},
 		}}})
 	}
 }
@@ -113,10 +114,12 @@ func TestVerdictOfACanary(t *testing.T) {
 			during: []step{func(c *canaryRig) { c.fail(2, "work/a.js", "broken", 1, 2, 1, 2, 1, 2) }}, seconds: 60,
 		},
 		"the old release has had the error": {
-			before: []step{func(c *canaryRig) { c.fail(1, "work/a.js", "broken", 9) }}, during: []step{threeFail}, seconds: 60,
+			before: []step{func(c *canaryRig) { c.fail(1, "work/a.js", "broken", 9) }},
+			during: []step{threeFail}, seconds: 60,
 		},
 		"it had it in a file of another name": {
-			before: []step{func(c *canaryRig) { c.fail(1, "work/b.js", "broken", 9) }}, during: []step{threeFail}, seconds: 60,
+			before: []step{func(c *canaryRig) { c.fail(1, "work/b.js", "broken", 9) }},
+			during: []step{threeFail}, seconds: 60,
 		},
 		"that was over a day ago": {
 			before: []step{func(c *canaryRig) {
@@ -197,7 +200,8 @@ func TestVerdictOfACanary(t *testing.T) {
 			}
 			failure := c.awaitVerdict()
 			seconds := int((c.now - began) / time.Second)
-			if (failure == "") != (tc.evidence == "") || !strings.Contains(failure, tc.evidence) || seconds != tc.seconds {
+			hasEvidence := (failure == "") == (tc.evidence == "") && strings.Contains(failure, tc.evidence)
+			if !hasEvidence || seconds != tc.seconds {
 				t.Errorf("%q after %d s, want %q after %d s", failure, seconds, tc.evidence, tc.seconds)
 			}
 		})
