@@ -128,7 +128,7 @@ func (x reconciler) roll() {
 func (x reconciler) switchThoseThatCannotWait() {
 	rs := &x.b.Releases
 	current, _ := rs.Get(rs.Current)
-	// A release that is in its canary hasn't earned the other parts by a stop, or by the end of all processes.
+	// Neither a stop nor the end of all processes gives the other parts a release that is in its canary.
 	canaryGoesOn := x.Rollout.Canary != "" && x.s.hasRules(rulesLastingCanary)
 	noneRuns := !x.b.AnyWorkerCopy(hasBeenStarted) && !canaryGoesOn
 	isStoppedByOperator := x.Stop.InForce && !canaryGoesOn

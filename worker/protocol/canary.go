@@ -104,12 +104,17 @@ func (j *canary) suspectErrors(b *fsm.Bot, now Time) (suspicions []suspicion) {
 // command, since a group also stands for a file and a function, whose names a release or its bundler may have changed.
 // During the canary any command counts, since the other parts' users may meet an outage in another one.
 func (j *canary) oldReleaseHasHad(b *fsm.Bot, g *fsm.ErrorGroup) bool {
+	oldestThatCounts := j.beganAtWall - oldErrorsCountFor.Milliseconds()
+	if lastInOldRelease(b, g) >= oldestThatCounts {
+		return true
+	}
+	pattern := errpattern.Of(g.Text)
 	return slices.ContainsFunc(b.Errors(), func(other *fsm.ErrorGroup) bool {
 		since := j.beganAtWall
 		if other.Handler == g.Handler {
-			since -= oldErrorsCountFor.Milliseconds()
+			since = oldestThatCounts
 		}
-		return lastInOldRelease(b, other) >= since && errpattern.Of(other.Text) == errpattern.Of(g.Text)
+		return lastInOldRelease(b, other) >= since && errpattern.Of(other.Text) == pattern
 	})
 }
 
