@@ -153,3 +153,16 @@ func TestWhenTheWholeWorkerEnds(t *testing.T) {
 		}
 	}
 }
+
+func TestAStopDuringACanaryThatHasOvertakenADeploy(t *testing.T) {
+	b := runningParts(t, "3", "")
+	b.deploy()
+	b.settle()
+	b.judge("")
+	b.deploy() // the last part still has release 1
+	b.wantActive(releaseOfCopy, "1 2 3")
+	b.must(stopWorker(0))
+	b.settle()
+	b.must(resumeWorker(b.worker().Stop.Rev))
+	b.wantActive(releaseOfCopy, "2 2 3")
+}

@@ -138,6 +138,9 @@ func (x reconciler) switchThoseThatCannotWait() {
 		}
 		changesCode := c.Turn.Release != rs.Current
 		isStopped := c.find(hasBeenStarted) == nil
+		if canaryGoesOn && changesCode && isStopped { // a release before the previous one is no longer installed
+			c.Turn.Release = rs.Previous
+		}
 		codeMustNotMix := isStoppedByOperator || current.Migration.IsDue() || x.b.HasReplicatedPaths()
 		// The nodes keep only the current and the previous release installed.
 		codeIsGone := rs.hasFailed(c.Turn.Release) || (isStopped && c.Turn.Release != rs.Previous)
