@@ -84,13 +84,13 @@ func (c *commands) judge(effects map[string]int) {
 	}
 	shown := c.r.posts()
 	acknowledged := c.acknowledged()
-	givenUp := map[sim.ID]bool{}
+	jobs := map[sim.ID]string{}
 	for _, x := range c.all {
-		givenUp[x.id] = c.r.worker != nil && c.r.worker.isDead(commandJob(x.n))
 		if acknowledged[x.id] {
 			c.r.result.commands++
 		}
 		job := commandJob(x.n)
+		jobs[x.id] = job
 		for _, problem := range c.problemsOf(x, shown, acknowledged[x.id], effects[job]) {
 			c.r.violate("/%s %d of %.1fs, on shard %d: %s", x.name, x.n, c.r.since(x.at), x.shard, problem)
 			c.r.worker.logRuns(job)
@@ -99,10 +99,12 @@ func (c *commands) judge(effects map[string]int) {
 	}
 	for _, p := range c.r.cluster.Sim.Ledger().Posted() {
 		word, _, _ := strings.Cut(p.Content, " ")
-		isNoticeOfWorker := p.Content == api.DefaultNotice || (isNotice(p) && (runsOnce || givenUp[p.Interaction]))
+		mayGetNotice := runsOnce || c.r.worker.hasFailedForGood(jobs[p.Interaction])
+		isNoticeOfWorker := p.Content == api.DefaultNotice || (isNotice(p) && mayGetNotice)
 		isExpected := isNoticeOfWorker || slices.Contains([]string{"answer", "follow-up", "…"}, word)
 		if p.Interaction != 0 && !isExpected {
 			c.r.violate("a user is told at %.1fs: %q", c.r.since(p.At), p.Content)
+			c.r.worker.logRuns(jobs[p.Interaction])
 		}
 	}
 }

@@ -41,6 +41,16 @@ func (w *workerBooks) hasEnded(job string) bool {
 	return !run.ended.IsZero()
 }
 
+// hasFailedForGood reports whether a job gets no further run even with reruns, although its user has no answer: it is a
+// dead letter, or its listener has thrown. w may be nil.
+func (w *workerBooks) hasFailedForGood(job string) bool {
+	if w == nil {
+		return false
+	}
+	run, _ := w.lastRun(job)
+	return w.isDead(job) || run.err != nil
+}
+
 // hasDetachedWork reports whether a living process still works on a job whose event is finished.
 func (w *workerBooks) hasDetachedWork() bool {
 	w.mu.Lock()
