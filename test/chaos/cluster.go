@@ -54,6 +54,8 @@ type node struct {
 	hold hold
 	// joining is set while the node has no vote.
 	joining atomic.Bool
+	// droppedAt is when its connections to the other nodes were last dropped; nil if they never were.
+	droppedAt atomic.Pointer[time.Time]
 }
 
 // hold is a lock that the judge can look at. Unlike a mutex it can be held while the virtual clock moves.

@@ -210,6 +210,7 @@ func dropDiscordConnections(r *run, f fault) (string, func(), error) {
 func dropPeerConnections(r *run, f fault) (string, func(), error) {
 	n := r.oftenLeader(f.rng())
 	r.cluster.DropPeerConnections(n.ID)
+	n.droppedAt.Store(new(time.Now()))
 	r.did("drop")
 	return "the open connections of " + n.ID + " to the other nodes are dead", func() {}, nil
 }

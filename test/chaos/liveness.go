@@ -19,6 +19,8 @@ const (
 	discordRest = 20 * time.Second
 	// restoreRest is how long no session may begin after a restore, since an earlier IDENTIFY could be in flight.
 	restoreRest = 7 * time.Second
+	// deadConnectionsLast is how long package transport keeps a silent connection, before it dials again.
+	deadConnectionsLast = 5 * time.Second
 	// majorityEvery is how often the run checks whether there is such a majority.
 	majorityEvery = 20 * time.Millisecond
 )
@@ -62,7 +64,11 @@ func (r *run) majorityTalks() bool {
 	return false
 }
 
-func (n *node) faulty() bool { return n.hold.Held() || n.joining.Load() || !n.proc().Alive() }
+func (n *node) faulty() bool {
+	dropped := n.droppedAt.Load()
+	hasDeadConnections := dropped != nil && time.Since(*dropped) < deadConnectionsLast
+	return n.hold.Held() || n.joining.Load() || !n.proc().Alive() || hasDeadConnections
+}
 
 // usable reports whether a link is good enough for the default timeouts.
 func usable(l memnet.Link) bool {

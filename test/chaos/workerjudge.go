@@ -191,7 +191,12 @@ func (r *run) requestMayFail(s span, err error) bool {
 	defer r.mu.Unlock()
 	return slices.ContainsFunc(r.records, func(x record) bool {
 		cutsOffDiscord := x.kind.ofDiscord() || x.kind.name == "net-all"
-		return cutsOffDiscord && x.begun.Before(s.to) && x.end.Add(discordRest).After(s.from)
+		// A fault that fails some number of requests is still there after a time in which nobody makes any.
+		var inUseSince time.Duration
+		for _, used := range uncovered(span{x.end, s.from}, slices.Clone(r.idleTimes)) {
+			inUseSince += used.to.Sub(used.from)
+		}
+		return cutsOffDiscord && x.begun.Before(s.to) && inUseSince < discordRest
 	})
 }
 
