@@ -22,6 +22,12 @@ import (
 // isInterrupted reports whether the run's process has ended before the run.
 func (run *listenerRun) isInterrupted() bool { return run.ended.IsZero() && !run.start.Alive() }
 
+// hasOutlastedItsUser reports whether work that no listener awaits was cut short only when the nodes had ceased to
+// expect its answer, as they do eight seconds after the event's end. It takes that long only in a paused process.
+func (run *listenerRun) hasOutlastedItsUser() bool {
+	return run.start != nil && !run.isAwaited && run.start.endedAt.Sub(run.began) > 8*second
+}
+
 // life is the life of a process that has ended. It includes the moment of the end, at which a fault may have begun.
 func (s *workerStart) life() span { return span{s.at, s.endedAt.Add(time.Nanosecond)} }
 
@@ -235,7 +241,7 @@ func (c *commands) problemsOfInterruption(x command, answers []time.Time, acknow
 	if acknowledged && !hasBegun {
 		problems = append(problems, c.r.worker.problemsOfMissing(x.said)...)
 	}
-	if acknowledged && run.ended.IsZero() && len(answers)+len(notices) == 0 {
+	if acknowledged && run.ended.IsZero() && len(answers)+len(notices) == 0 && !run.hasOutlastedItsUser() {
 		problems = append(problems, "it was interrupted, and got neither an answer nor the notice")
 	}
 	if len(notices) > 1 && !c.r.mayLoseResponse(notices[0]) {

@@ -72,7 +72,8 @@ func (c *Copy) peersOfManager(b *fsm.Bot, isFirst bool) *link.Message {
 // has finished its events, so the child is told not to wait for any.
 func (c *Copy) peersOfChild(b *fsm.Bot) *link.Message {
 	main, _ := b.Consumer(fsm.WorkerConsumer)
-	workerEnds := b.WholeWorkerEnds()
+	// Ranges may have taken the parts' names, so that the parts go on. But no manager comes for this process.
+	workerEnds := b.WholeWorkerEnds() || !b.SpreadsManager()
 	m := &link.Message{Op: link.OpPeers}
 	if manager := managerOf(&main, workerEnds); manager != 0 {
 		m.Peers = []link.Peer{{Copy: manager}}
