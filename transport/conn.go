@@ -22,6 +22,8 @@ type Conn struct {
 	once    sync.Once
 	// asked is the time of the last write, relative to began, or 0 if a read has followed it.
 	asked atomic.Int64
+	// answerLimit is not 0 while the connection may be dead. It is how long the next write then waits for an answer.
+	answerLimit atomic.Int64
 }
 
 // began is the time from which Conn.asked is measured.
@@ -30,7 +32,17 @@ var began = time.Now()
 // Write writes, and notes that an answer is awaited.
 func (c *Conn) Write(b []byte) (int, error) {
 	c.asked.Store(int64(time.Since(began)))
+	if limit := time.Duration(c.answerLimit.Load()); limit != 0 {
+		time.AfterFunc(limit, c.closeIfUnanswered)
+	}
 	return c.Conn.Write(b)
+}
+
+// closeIfUnanswered closes a connection that may be dead, unless it has had an answer meanwhile.
+func (c *Conn) closeIfUnanswered() {
+	if c.answerLimit.Load() != 0 {
+		_ = c.Close()
+	}
 }
 
 // Read reads. Any data counts as an answer.
@@ -38,6 +50,7 @@ func (c *Conn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if n > 0 {
 		c.asked.Store(0)
+		c.answerLimit.Store(0)
 	}
 	return n, err
 }

@@ -74,7 +74,8 @@ func (s *swallowed) Write(p []byte) (int, error) {
 }
 
 // A network that works again is noticed while the connection that it had cut still
-// waits, and streams on which an answer is awaited end, but for idle ones.
+// waits, and streams on which an answer is awaited end, but for idle ones. An idle one that is dead ends
+// soon after its next use.
 func TestHealedNetworkEndsWhatWaits(t *testing.T) {
 	simulate(t, func(t *testing.T, n *network) {
 		timing := defaultTiming
@@ -92,7 +93,8 @@ func TestHealedNetworkEndsWhatWaits(t *testing.T) {
 			return c
 		}
 		p.RaftLayer() // before anybody dials it
-		idle, stuck := stream(), stream()
+		idle, stuck, forgotten := stream(), stream(), stream()
+		forgottenByRouter := hole.conns[len(hole.conns)-1]
 		say := func(c net.Conn) error {
 			if err := c.SetDeadline(time.Now().Add(10 * time.Second)); err != nil {
 				return err
@@ -103,10 +105,11 @@ func TestHealedNetworkEndsWhatWaits(t *testing.T) {
 			_, err := c.Read(make([]byte, 1))
 			return err
 		}
-		must(t, errors.Join(say(idle), say(stuck)))
+		must(t, errors.Join(say(idle), say(stuck), say(forgotten)))
 		w.Watch(p.Addr(), "peer")
 		await(t, events, Up, 7)
 
+		forgottenByRouter.lost = true
 		hole.set(true)
 		ended := make(chan error, 1)
 		go func() { ended <- say(stuck) }()
@@ -121,6 +124,13 @@ func TestHealedNetworkEndsWhatWaits(t *testing.T) {
 		}
 		if err := say(idle); err != nil {
 			t.Errorf("the idle stream: %v", err)
+		}
+		begun := time.Now()
+		if err := say(forgotten); err == nil || time.Since(begun) != timing.silence {
+			t.Errorf("an idle stream that is dead has ended after %v, with %v", time.Since(begun), err)
+		}
+		if err := say(idle); err != nil {
+			t.Errorf("the idle stream, once its time limit is over: %v", err)
 		}
 	})
 }

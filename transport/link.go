@@ -303,6 +303,7 @@ func (l *link) monitor(ctx context.Context, c *clientConn) error {
 		if silent > l.t.timing.cut || probeAnswered {
 			_ = c.conn.Close()
 			<-c.closed
+			l.t.limitNextAnswers(l.addr, l.t.timing.silence)
 			return errSilent
 		}
 		if l.state == Lost && probe == nil {

@@ -115,6 +115,18 @@ func (t *Transport) endStuck(addr string, d time.Duration) {
 	}
 }
 
+// limitNextAnswers gives each stream to addr a time limit for its next answer. It is called when another connection to
+// addr has turned out to be dead. An idle stream may be dead too, and would hold up the first request of a new leader.
+func (t *Transport) limitNextAnswers(addr string, limit time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for c, to := range t.dialled {
+		if to == addr {
+			c.answerLimit.Store(int64(limit))
+		}
+	}
+}
+
 // netAddr is an address that was never resolved.
 type netAddr string
 
