@@ -37,12 +37,27 @@ func newShard(l *library, id int) *shard {
 	}
 }
 
-// serve logs in, and ends the process when the connection ends.
+// serve logs in, and ends the process when the connection ends. As a library does, it connects again if the node asks
+// for that before READY, which a node does while it can't reach its cluster.
 func (s *shard) serve(intents discord.Intents) {
-	if s.logIn(intents) == nil {
-		s.readGateway()
+	for s.logIn(intents) == nil {
+		mayReconnect := s.readGateway()
+		if !mayReconnect || s.isLoggedIn() {
+			break
+		}
+		_ = s.gateway.Close()
+		s.Sleep(retryAfter)
 	}
 	s.Exit(1)
+}
+
+func (s *shard) isLoggedIn() bool {
+	select {
+	case <-s.loggedIn:
+		return true
+	default:
+		return false
+	}
 }
 
 func (s *shard) logIn(intents discord.Intents) (err error) {
@@ -70,22 +85,28 @@ func (s *shard) logIn(intents discord.Intents) (err error) {
 	if err := s.gateway.WriteJSON(map[string]any{"op": discord.OpIdentify, "d": identify}); err != nil {
 		return err
 	}
+	gateway := s.gateway
 	s.Go(func() {
 		for {
 			s.Sleep(time.Duration(hello.D.IntervalMS) * time.Millisecond)
-			_ = s.gateway.WriteJSON(map[string]any{"op": discord.OpHeartbeat, "d": nil}) // the reader notices a failure
+			if gateway.WriteJSON(map[string]any{"op": discord.OpHeartbeat, "d": nil}) != nil {
+				return // the reader notices the failure
+			}
 		}
 	})
 	return nil
 }
 
 // readGateway returns when the connection has ended.
-func (s *shard) readGateway() {
+func (s *shard) readGateway() (mayReconnect bool) {
 	missingGuilds := 0
 	for {
 		var m payload
-		if s.gateway.ReadJSON(&m) != nil || m.Op == int(discord.OpReconnect) || m.Op == int(discord.OpInvalidSession) {
-			return
+		if err := s.gateway.ReadJSON(&m); err != nil {
+			return websocket.IsCloseError(err, int(discord.CloseUnknownError))
+		}
+		if m.Op == int(discord.OpReconnect) || m.Op == int(discord.OpInvalidSession) {
+			return true
 		}
 		s.awaitTurn()
 		isAboutGuild := m.T == discord.EventGuildCreate || m.T == discord.EventGuildDelete
