@@ -91,7 +91,7 @@ func describeInterrupted(e *api.InterruptedEvent) string {
 	text := e.Type
 	switch {
 	case e.Kind == string(origin.Command):
-		text = "/" + strings.ReplaceAll(e.Name, "/", " ")
+		text = origin.TypedCommand(e.Name)
 	case e.Kind != "":
 		text = fmt.Sprintf("%s %q", e.Kind, e.Name)
 	case e.Type == discord.EventMessageCreate:

@@ -14,10 +14,10 @@ func (b *Bot) WholeWorkerEnds() bool {
 	_, hasLoneExec := b.LoneExec()
 	allSupervisorsLeave := !b.AnyWorkerCopy(func(cp *Copy) bool { return !cp.Leaving })
 	isStopped := main.Stop.InForce || hasLoneExec || b.Releases.awaitsMigration()
-	isGivenUp := func(part *Consumer) bool {
+	isNoLongerSpread := func(part *Consumer) bool {
 		return !part.IsSupervised() && part.find(func(cp *Copy) bool { return !isChild(cp) }) != nil
 	}
-	ceasesToSpread := !b.hasSource(FromManager) && slices.ContainsFunc(b.workerParts(), isGivenUp)
+	ceasesToSpread := !b.hasSource(FromManager) && slices.ContainsFunc(b.workerParts(), isNoLongerSpread)
 	return isStopped || allSupervisorsLeave || ceasesToSpread
 }
 

@@ -31,6 +31,9 @@ type Origin struct {
 	Content []byte
 }
 
+// TypedCommand returns a command as users type it: "/config set" for the path "config/set".
+func TypedCommand(path string) string { return "/" + strings.ReplaceAll(path, "/", " ") }
+
 // Kind says what an interaction is.
 type Kind string
 

@@ -117,7 +117,7 @@ func (f *facts) handlerName(handler string) string {
 // subject names what an interaction asks for.
 func (f *facts) subject() string {
 	if f.Kind == origin.Command {
-		return "/" + strings.ReplaceAll(f.Name, "/", " ")
+		return origin.TypedCommand(f.Name)
 	}
 	return strings.TrimSpace(fmt.Sprintf("%s %q", f.Kind, f.Name))
 }

@@ -91,7 +91,10 @@ func (w *workerBooks) judgeExec(order execOrder, end *api.ExecEnd, action string
 	defer w.mu.Unlock()
 	x := w.execs[order.ID]
 	isComplete := x != nil && x.isComplete
-	if end.Started != (x != nil) || (end.ExitCode == 0 && !isComplete) || (end.ExitCode != 0 && end.Why == "") {
+	misreportsStart := end.Started != (x != nil)
+	claimsFalseSuccess := end.ExitCode == 0 && !isComplete
+	failsWithoutReason := end.ExitCode != 0 && end.Why == ""
+	if misreportsStart || claimsFalseSuccess || failsWithoutReason {
 		w.r.violate("an exec has ended with %+v, and its script is complete: %v", *end, isComplete)
 	}
 	if isComplete {

@@ -7,6 +7,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/bundle"
 	"github.com/botnode/botnode/internal/errpattern"
+	"github.com/botnode/botnode/internal/origin"
 	"github.com/botnode/botnode/internal/stack"
 	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/shard"
@@ -53,7 +54,7 @@ func (r *runs) listUnanswered(e *fsm.Entry) {
 		return
 	}
 	event := shard.StoryEvent(e, r.generation)
-	text := "Unanswered: /" + strings.ReplaceAll(event.Name, "/", " ") + " got no answer from the canary"
+	text := "Unanswered: " + origin.TypedCommand(event.Name) + " got no answer from the canary"
 	r.addToErrorList(event, story.Run{End: story.Failed, Err: text})
 }
 

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"sort"
-	"strings"
 	"time"
 
 	"github.com/botnode/botnode/fsm"
@@ -70,9 +69,9 @@ func (j *canary) suspectCommands(list *botInteractions) (suspicions []suspicion)
 			wait = deferredSuspicionTime
 		}
 		first := cmd.uses[:severalUsers]
-		name := strings.ReplaceAll(first[0].interaction.Name, "/", " ")
+		name := origin.TypedCommand(first[0].interaction.Name)
 		suspicions = append(suspicions, suspicion{
-			evidence: fmt.Sprintf("%d users have waited over %v for an answer to /%s, and nobody has got one; "+
+			evidence: fmt.Sprintf("%d users have waited over %v for an answer to %s, and nobody has got one; "+
 				"no user of the old release has had to wait", len(first), wait, name),
 			failsAt: first[severalUsers-1].begunAt + wait, unanswered: first,
 		})
