@@ -65,6 +65,8 @@ func (o *Owner) checkHandshakeTimeout(now Time) {
 // handshakeDeadline returns the deadline for an answer to RESUME or IDENTIFY, and whether an answer is pending.
 func (o *Owner) handshakeDeadline() (until Time, waits bool) {
 	switch c := &o.conn; {
+	case c.phase == Resuming && o.isFirstResume():
+		return c.since + o.Timing.Answer/firstResumeDivisor, o.Timing.Answer > 0
 	case c.phase == Resuming:
 		return c.since + o.Timing.Answer, o.Timing.Answer > 0
 	case c.phase == Identifying && !c.readyPending:

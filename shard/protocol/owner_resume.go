@@ -14,6 +14,16 @@ type resumeFailures struct {
 // maxResumeFailures is how many failures at each address it takes to give up a session.
 const maxResumeFailures = 2
 
+// firstResumeDivisor shortens the wait for the answer to a first RESUME. Trying again costs only a round trip, and a
+// Discord that is merely slow gets the whole of Timing.Answer at the later tries.
+const firstResumeDivisor = 3
+
+// isFirstResume reports whether no RESUME of the current connection's session has failed since its last event.
+func (o *Owner) isFirstResume() bool {
+	r := &o.resumeFailures
+	return r.since == 0 || r.sid != o.conn.sid || r.epoch != o.conn.epoch
+}
+
 // recordResumeFailure records that the current connection ended with its RESUME unanswered. silent says that it timed
 // out. recordResumeFailure reports whether the session counts as lost: both addresses have been tried, and a transient
 // failure at Discord has had time to pass.
@@ -23,13 +33,16 @@ func (o *Owner) recordResumeFailure(now Time, silent bool) bool {
 	if c.phase != Resuming {
 		return false
 	}
+	hasWaitedInFull := silent && !o.isFirstResume()
 	r.resetUnless(c.sid, c.epoch)
 	if r.since == 0 {
 		r.since = c.since
 	}
 	weight := 1
-	if silent { // one timeout of half a minute is enough; try the other address next
+	if hasWaitedInFull { // one timeout of half a minute is enough
 		weight = maxResumeFailures
+	}
+	if silent { // try the other address next
 		o.failures = max(o.failures, 1)
 	}
 	if c.general {

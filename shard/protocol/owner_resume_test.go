@@ -67,6 +67,21 @@ func TestOwnerGivesUpAForgottenSession(t *testing.T) {
 	}
 }
 
+// A RESUME without an answer is soon tried again. A Discord that is slow still gets half a minute at each address.
+func TestOwnerWaitsLessForItsFirstResume(t *testing.T) {
+	b := newOwnerBench(t)
+	b.apply(nil)
+	b.want(b.step(Connected{Conn: b.conn()}), "Resume(10)")
+	for try, wait := range []time.Duration{10 * time.Second, 30 * time.Second, 30 * time.Second} {
+		b.now += wait - time.Millisecond
+		b.want(b.step(Tick{}), "")
+		b.now += time.Millisecond
+		if _, lost := b.resumes(b.step(Tick{})); lost != (try == 2) {
+			t.Fatalf("after try %d, the session is lost: %v", try+1, lost)
+		}
+	}
+}
+
 // TestOwnerKeepsASessionThatGoesOn: an event shows that Discord has it, however often the
 // connection ends; and what ends before its RESUME says nothing of the session.
 func TestOwnerKeepsASessionThatGoesOn(t *testing.T) {

@@ -425,7 +425,7 @@ func TestOwnerGivesUpOnSilence(t *testing.T) {
 	b := newOwnerBench(t)
 	b.live()
 	at, ok := b.o.Deadline(b.now)
-	if !ok || at != b.now+b.o.Timing.Answer {
+	if !ok || at != b.now+b.o.Timing.Answer/firstResumeDivisor {
 		t.Fatalf("deadline %v %v", at, ok)
 	}
 	b.now = at
