@@ -32,8 +32,9 @@ func TestEachStartFollowsTheLink(t *testing.T) {
 	}
 	defer s.Close()
 	for range 2 {
-		at, err := s.prepare(t.Context(), Place{})
-		cmd := s.command(s.o.Command, &at.Place, "", copyKey)
+		var at Place
+		_, err := s.prepare(t.Context(), &at)
+		cmd := s.command(s.o.Command, &at, "", copyKey)
 		if err != nil {
 			t.Fatal(err)
 		}

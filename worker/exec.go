@@ -52,8 +52,8 @@ type ExecResult struct {
 	Started bool
 }
 
-// Exec runs a command, and returns when none of its processes is left and the keepers have closed its place. The end of
-// stop sends SIGTERM to the processes. The end of ctx kills them, and doesn't wait for the keepers. Exec fails if the
+// Exec runs a command, and returns when none of its processes is left and the keeper has closed its place. The end of
+// stop sends SIGTERM to the processes. The end of ctx kills them, and doesn't wait for the keeper. Exec fails if the
 // place can't be prepared, and the command hasn't run then.
 func (s *Supervisor) Exec(ctx, stop context.Context, e Exec) (ExecResult, error) {
 	p := s.newProcess()
@@ -61,8 +61,9 @@ func (s *Supervisor) Exec(ctx, stop context.Context, e Exec) (ExecResult, error)
 	defer context.AfterFunc(ctx, p.kill)()
 	defer context.AfterFunc(stop, p.stop)()
 
-	at, err := s.prepare(p.stopping, Place{Release: e.Release, Files: e.Files, IsExec: true})
-	defer func() { at.close(ctx, p.exitCode != 0) }()
+	at := &Place{Release: e.Release, Files: e.Files, IsExec: true}
+	run, err := s.prepare(p.stopping, at)
+	defer func() { run.Close(ctx, p.exitCode != 0) }()
 	if err = cmp.Or(err, s.addons.write()); err == nil {
 		err = e.Begin(p.stopping)
 	}
@@ -80,13 +81,11 @@ func (s *Supervisor) Exec(ctx, stop context.Context, e Exec) (ExecResult, error)
 		s.o.Output(l)
 		output(l)
 	}
-	if p.program, err = s.o.System.LaunchExec(&at.Place, s.nodes[0].url, &e); err != nil {
+	if p.program, err = s.o.System.LaunchExec(at, s.nodes[0].url, &e); err != nil {
 		return failedStart(e.Command[0], err), nil
 	}
 	p.setRunning(true)
-	for _, run := range at.runs {
-		run.Started(p)
-	}
+	run.Started(p)
 	e.Started(p)
 	why := p.wait()
 	return resultOf(p, why, printed.cause()), nil

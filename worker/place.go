@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"github.com/botnode/botnode/fsm"
@@ -27,7 +26,7 @@ type Place struct {
 	Release uint64
 	// Dir is the copy's working directory, without symbolic links; "" for the supervisor's own.
 	Dir string
-	// Files are the paths that are replicated while the copy runs, relative to Dir. Keepers don't change them.
+	// Files are the paths that are replicated while the copy runs, relative to Dir. The Keeper only reads them.
 	Files []string
 	// Bin are folders that come first in the copy's PATH.
 	Bin []string
@@ -40,7 +39,7 @@ type Place struct {
 	// Part and Spreads are those of the node's link.OpStart.
 	Part    *link.Part
 	Spreads bool
-	// IsExec says that the place is for an operator's command, which may share it with a copy. Keepers don't change it.
+	// IsExec says that the place is for an operator's command, which may share it with a copy.
 	IsExec bool
 	// Hide removes the program's own secrets from the lines that say why the copy has ended. May be nil.
 	Hide func(string) string
@@ -48,12 +47,11 @@ type Place struct {
 	Output func(Line)
 }
 
-// Keeper is a hook that the supervisor calls before each copy starts, and whose Run it calls after that copy has ended.
-// There are four: worker/releases chooses the folder with the code, worker/botfiles moves the bot's files there,
-// worker/files replicates some of them, and worker/survey reports those that nothing replicates.
+// Keeper owns the folder in which copies start. worker/folder has the only one.
 type Keeper interface {
 	// Open prepares the place for one copy, and may change its fields. ctx ends if the start is called off. After an
-	// error the copy isn't started, and the error is reported as the reason for its end.
+	// error the copy isn't started, and the error is reported as the reason for its end. The caller closes the Run even
+	// then, since undoing a start may take longer than ctx lasts.
 	Open(ctx context.Context, at *Place) (Run, error)
 }
 
@@ -79,34 +77,26 @@ type Processes interface {
 	Terminated() time.Time
 }
 
-// prepared is a place that the keepers have opened.
-type prepared struct {
-	Place
-	runs []Run
-}
+// EmptyRun is a Run that holds nothing.
+type EmptyRun struct{}
 
-// prepare has each keeper open the place of a copy. The caller closes the result, even after an error.
-func (s *Supervisor) prepare(ctx context.Context, at Place) (p prepared, err error) {
-	p.Place = at
+// Started implements Run.
+func (EmptyRun) Started(Processes) {}
+
+// Close implements Run.
+func (EmptyRun) Close(context.Context, bool) {}
+
+// prepare has the keeper open the place of a copy. The caller closes the result, even after an error.
+func (s *Supervisor) prepare(ctx context.Context, at *Place) (_ Run, err error) {
 	if s.o.Dir != "" {
 		// The links are resolved now, so that a copy stays in its folder if somebody points a link at newer code.
-		if p.Dir, err = filepath.EvalSymlinks(s.o.Dir); err != nil {
-			return p, fmt.Errorf("working directory: %w; if deploys repoint a link, set botnode's PWD to it", err)
+		if at.Dir, err = filepath.EvalSymlinks(s.o.Dir); err != nil {
+			err = fmt.Errorf("working directory: %w; if deploys repoint a link, set botnode's PWD to it", err)
+			return EmptyRun{}, err
 		}
 	}
-	for _, k := range s.o.Keepers {
-		run, err := k.Open(ctx, &p.Place)
-		if err != nil {
-			return p, err
-		}
-		p.runs = append(p.runs, run)
+	if s.o.Keeper == nil {
+		return EmptyRun{}, nil
 	}
-	return p, nil
-}
-
-// close closes the keepers' runs, in the reverse order of their opening.
-func (p *prepared) close(ctx context.Context, killed bool) {
-	for _, run := range slices.Backward(p.runs) {
-		run.Close(ctx, killed)
-	}
+	return s.o.Keeper.Open(ctx, at)
 }

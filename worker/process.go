@@ -54,10 +54,9 @@ func (p *process) run(ctx context.Context, node *nodeLink, order link.Message) (
 		log = log.With(zap.Ints("shards", order.Part.Shards))
 	}
 	defer func() { log.Info("worker ended", zap.String("why", why)) }()
-	at, err := p.s.prepare(p.stopping, Place{
-		Release: order.Release, Files: order.Files, Part: order.Part, Spreads: order.Spreads,
-	})
-	defer func() { at.close(ctx, p.exitCode != 0) }()
+	at := &Place{Release: order.Release, Files: order.Files, Part: order.Part, Spreads: order.Spreads}
+	run, err := p.s.prepare(p.stopping, at)
+	defer func() { run.Close(ctx, p.exitCode != 0) }()
 	if order.KeepsOutput {
 		add, finish := startRelay(ctx, func(ctx context.Context) (*link.Conn, error) {
 			return node.connect(ctx, link.PathOutput, order.Key)
@@ -66,7 +65,7 @@ func (p *process) run(ctx context.Context, node *nodeLink, order link.Message) (
 		at.Output = add
 	}
 	if err = cmp.Or(err, p.stopping.Err()); err == nil {
-		p.program, err = p.s.o.System.Launch(&at.Place, node.url, order.Key)
+		p.program, err = p.s.o.System.Launch(at, node.url, order.Key)
 	}
 	if err != nil {
 		return fmt.Sprintf("can't start: %v", err)
@@ -74,9 +73,7 @@ func (p *process) run(ctx context.Context, node *nodeLink, order link.Message) (
 	log = log.With(zap.Int("pid", p.program.PID()))
 	log.Info("worker started", zap.Bool("standby", order.Standby), zap.String("dir", at.Dir))
 	p.setRunning(true)
-	for _, run := range at.runs {
-		run.Started(p)
-	}
+	run.Started(p)
 	return p.wait()
 }
 

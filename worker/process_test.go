@@ -224,7 +224,7 @@ func (hidingKeeper) Started(Processes)           {}
 func (hidingKeeper) Close(context.Context, bool) {}
 
 func TestAnEndHidesTheProgramsSecrets(t *testing.T) {
-	keep := func(o *Options, _ *fakeNode) { o.Keepers = []Keeper{hidingKeeper{}} }
+	keep := func(o *Options, _ *fakeNode) { o.Keeper = hidingKeeper{} }
 	b := newBed(t, "echo bad password s3cret >&2; exit 1", keep)
 	if why := b.started().expect(link.OpEnded).Why; why != "exit status 1: bad password ***" {
 		t.Error(why)
@@ -238,12 +238,12 @@ func (k watchingKeeper) Open(context.Context, *Place) (Run, error) { return k, n
 func (k watchingKeeper) Started(p Processes)                       { k <- p }
 func (watchingKeeper) Close(context.Context, bool)                 {}
 
-func TestKeepersLearnWhetherSIGTERMSufficed(t *testing.T) {
+func TestTheKeeperLearnsWhetherSIGTERMSufficed(t *testing.T) {
 	for trap, grace := range map[string]time.Duration{"": time.Hour, `trap "" TERM; `: 200 * time.Millisecond} {
 		t.Run(grace.String(), func(t *testing.T) {
 			k := make(watchingKeeper, 1)
 			b := newBed(t, trap+family, func(o *Options, _ *fakeNode) {
-				o.Keepers, o.times.grace = []Keeper{k}, grace
+				o.Keeper, o.times.grace = k, grace
 			})
 			l := b.started()
 			b.line()

@@ -32,8 +32,8 @@ type Options struct {
 	Command []string
 	// Dir is the folder in which copies start; "" for WorkingDir. Its symbolic links are followed anew at each start.
 	Dir string
-	// Keepers are opened in this order before each copy starts.
-	Keepers []Keeper
+	// Keeper prepares the folder of each copy. May be nil.
+	Keeper Keeper
 	// Settings are sent to each node. New sets their field Supervisor, and the defaults of the timeouts for which 0 has
 	// no meaning.
 	Settings link.Settings

@@ -20,7 +20,7 @@ func (p *Process) openCommandCheck(o *worker.Options) {
 	if o.System != nil {
 		return // no real program is started
 	}
-	p.keeperLoops = append(p.keeperLoops, func(ctx context.Context) {
+	p.workerLoops = append(p.workerLoops, func(ctx context.Context) {
 		for ctx.Err() == nil {
 			p.node.ReportCommand(o.Settings.Bot, p.checkCommand(o))
 			_ = pause.For(ctx, commandCheckEvery) // the loop ends with ctx
@@ -40,7 +40,7 @@ func (p *Process) checkCommand(o *worker.Options) (check status.CommandCheck) {
 	})
 	hasFolder := !o.Settings.NeedsRelease
 	if at.Release != 0 {
-		hasFolder = p.installer != nil && p.installer.Locate(&at)
+		hasFolder = p.folder.Locate(&at)
 	}
 	if !hasFolder {
 		return check

@@ -19,12 +19,12 @@ func (p *Process) openRunner(o *worker.Options) {
 		return
 	}
 	runner := execs.New(execs.Options{
-		Cluster: p.node, Bot: o.Settings.Bot, Run: p.supervisor.Exec, CommitFiles: p.files.Commit, Logger: o.Logger,
+		Cluster: p.node, Bot: o.Settings.Bot, Run: p.supervisor.Exec, CommitFiles: p.folder.Commit, Logger: o.Logger,
 		KeepOutput: p.node.OutputRecorder(),
 		NewKey:     func(ctx context.Context, bot string) (string, func()) { return p.proxy.NewExecKey(ctx, bot) },
 	})
 	p.router.Runner = runner
-	p.keeperLoops = append(p.keeperLoops, runner.Run)
+	p.workerLoops = append(p.workerLoops, runner.Run)
 	p.closeRunner = p.cleanups.Add("execs", runner.Close)
 }
 

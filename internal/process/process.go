@@ -28,7 +28,7 @@ import (
 	"github.com/botnode/botnode/worker"
 	"github.com/botnode/botnode/worker/execs"
 	"github.com/botnode/botnode/worker/files"
-	"github.com/botnode/botnode/worker/releases"
+	"github.com/botnode/botnode/worker/folder"
 )
 
 // remoteTimeout bounds the hand-over of the workers that `botnode run` runs through this node.
@@ -85,9 +85,8 @@ type Process struct {
 
 	router      *execs.Router           // reaches the commands of `botnode exec`
 	closeRunner func()                  // kills those that run here
-	files       *files.Keeper           // replicates the worker's files
-	installer   *releases.Installer     // nil without --accept-deploys
-	keeperLoops []func(context.Context) // the background work of the worker's keepers
+	folder      *folder.Folder          // nil without a worker
+	workerLoops []func(context.Context) // the work in the background that belongs to the worker
 
 	cleanups                cleanup.Stack // of everything but the node
 	closeWorker, closeProxy func()        // run their cleanups early
@@ -149,7 +148,7 @@ func (p *Process) Start() error {
 		return err
 	}
 	if p.supervisor != nil {
-		p.startKeepers()
+		p.startWorkerLoops()
 		p.supervisor.Start()
 	}
 	p.node.ServeExecs(p.router.Handle)

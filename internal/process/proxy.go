@@ -82,10 +82,9 @@ func (p *Process) openWorker() (err error) {
 	o.Nodes = []worker.Node{{Addr: p.proxyOptions.Local.Addr().String()}}
 	o.Key = p.proxyOptions.LocalSecret
 	o.Logger = p.node.Logger().Named("worker")
-	if err := p.openFiles(&o); err != nil {
+	if err := p.openFolder(&o); err != nil {
 		return err
 	}
-	p.openReleases(&o)
 	p.openCommandCheck(&o)
 	if p.supervisor, err = worker.New(o); err != nil {
 		return err

@@ -3,7 +3,6 @@
 package botfiles
 
 import (
-	"context"
 	"fmt"
 	"io/fs"
 	"os"
@@ -22,26 +21,24 @@ import (
 	"github.com/botnode/botnode/worker/link"
 )
 
-// bed is a node's working directory with a keeper. Its methods take lists of files as words of the form name=text.
+// bed is a node's working directory with a mover. Its methods take lists of files as words of the form name=text.
 type bed struct {
 	*testing.T
 	o        Options
-	k        *Keeper
+	m        *Mover
+	known    Start
 	home     string
 	releases []fileset.Set // by number, from 1
 	clock    time.Time     // the modification time of the last file that was written
 }
 
 func newBed(t *testing.T, homeFiles string, replicated ...string) *bed {
-	b := &bed{T: t, home: resolve(t.TempDir()), releases: []fileset.Set{{}}}
+	b := &bed{T: t, home: resolve(t.TempDir()), releases: []fileset.Set{{}}, known: Start{IsAlone: true}}
 	b.o = Options{
 		Cluster: memlog.NewNode(t, "b"), Settings: link.Settings{Bot: "b", Files: replicated},
 		Home: b.home, Store: filepath.Join(b.home, worker.ReleasesDir, "node-a"),
-		Own:              []string{b.home + "/var/own", ""},
-		Served:           func() []string { return nil },
-		SeenWriting:      func() []string { return nil },
-		AwaitReplication: func(context.Context) error { return nil },
-		Logger:           zap.NewNop(),
+		Own:    []string{b.home + "/var/own", ""},
+		Logger: zap.NewNop(),
 	}
 	b.o.Cluster.View(func(s *fsm.State) {
 		if s.Rules < fsm.RulesMovedFiles {
@@ -60,10 +57,10 @@ func (b *bed) must(err error) {
 	}
 }
 
-// restart replaces the keeper, as after a kill of the node.
+// restart replaces the mover, as after a kill of the node.
 func (b *bed) restart() {
-	b.k = New(b.o)
-	b.k.Recover()
+	b.m = New(b.o)
+	b.m.BringHome()
 }
 
 func (b *bed) writeAt(dir, words string, at time.Time) {
@@ -121,12 +118,10 @@ func (b *bed) install(words string) string {
 func (b *bed) start(release int) (end func()) {
 	b.Helper()
 	at := &worker.Place{Release: uint64(release), Dir: b.dir(release), Files: b.o.Settings.Files}
-	r, err := b.k.Open(b.Context(), at)
-	b.must(err)
-	b.Cleanup(func() { r.(*run).stopWatching() })
+	b.must(b.m.Enter(at, b.known))
 	return func() {
-		defer func() { r.(*run).stopWatching = func() {} }()
-		r.Close(b.Context(), false)
+		b.m.Leave(at)
+		b.m.BringHome()
 	}
 }
 

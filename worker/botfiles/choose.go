@@ -22,7 +22,7 @@ var placeholders = []string{".gitkeep", ".gitignore", ".keep"}
 // two kinds: those that the bot is known to have written, and all others that aren't code and that the release lacks,
 // such as .env or the data from the time before botnode.
 type chooser struct {
-	*Keeper
+	*Mover
 	visit   *visit
 	written written
 }
@@ -161,32 +161,32 @@ func (c *chooser) clashes(name string) bool {
 }
 
 // isOwn reports whether a location is one of the node's own files or folders.
-func (k *Keeper) isOwn(at string) bool { return slices.Contains(k.o.Own, at) }
+func (m *Mover) isOwn(at string) bool { return slices.Contains(m.o.Own, at) }
 
 // isOurLink reports whether a release has a link under a name that botnode has made: one that leads to the same name in
 // the home or in a release, or one that worker/files has made for a replicated path.
-func (k *Keeper) isOurLink(v *visit, name string) bool {
+func (m *Mover) isOurLink(v *visit, name string) bool {
 	target, err := os.Readlink(filepath.Join(v.dir, name))
 	if err != nil {
 		return false
 	}
-	leadsToRelease := fileset.Within(target, k.store) && path.Base(target) == path.Base(name)
-	if leadsToRelease || slices.Contains(v.Replicated, name) || k.isBack(v, name) {
+	leadsToRelease := fileset.Within(target, m.store) && path.Base(target) == path.Base(name)
+	if leadsToRelease || slices.Contains(v.Replicated, name) || m.isBack(v, name) {
 		return true
 	}
-	return target == resolve(filepath.Join(k.home, name)) // worker/files has followed a link of the owner
+	return target == resolve(filepath.Join(m.home, name)) // worker/files has followed a link of the owner
 }
 
 // leadsHome reports whether a release has a link to the same name in the home, which may have been moved since.
-func (k *Keeper) leadsHome(v *visit, name string) bool {
+func (m *Mover) leadsHome(v *visit, name string) bool {
 	used := filepath.Join(v.dir, name)
-	return isLinkTo(used, filepath.Join(k.home, name)) || isLinkTo(used, filepath.Join(v.Home, name))
+	return isLinkTo(used, filepath.Join(m.home, name)) || isLinkTo(used, filepath.Join(v.Home, name))
 }
 
 // isPristine reports whether a release has nothing under a name but what its install has left there, or a link of ours.
-func (k *Keeper) isPristine(v *visit, top string) bool {
+func (m *Mover) isPristine(v *visit, top string) bool {
 	changed := walk(v.dir, top, func(name string, info fs.FileInfo) error {
-		if info.IsDir() || k.isOurLink(v, name) || v.contents.isUnchanged(name, filepath.Join(v.dir, name), info) {
+		if info.IsDir() || m.isOurLink(v, name) || v.contents.isUnchanged(name, filepath.Join(v.dir, name), info) {
 			return nil
 		}
 		return fs.ErrExist

@@ -201,8 +201,8 @@ type aside struct {
 	names []string
 }
 
-func (k *Keeper) newAside(why string) *aside {
-	return &aside{log: k.o.Logger, dir: worker.AsideFolder(k.home), why: why}
+func (m *Mover) newAside(why string) *aside {
+	return &aside{log: m.o.Logger, dir: worker.AsideFolder(m.home), why: why}
 }
 
 // take moves the file or the folder at a location aside, under a name.

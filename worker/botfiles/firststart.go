@@ -27,13 +27,13 @@ const uploadTime = 2 * time.Second
 // such as a giveaways.json that git tracks, or a file that the owner has replaced with a link. `git pull` would keep
 // them. It looks only once after each time that the bot has run in the home, since later changes there are the owner's
 // work on the next release.
-func (k *Keeper) findLocalChanges(v *visit, w written, seenWriting []string) error {
-	if exists(filepath.Join(k.store, comparedFile)) {
+func (m *Mover) findLocalChanges(v *visit, w written, seenWriting []string) error {
+	if exists(filepath.Join(m.store, comparedFile)) {
 		return nil
 	}
 	var differing []string
 	for name, file := range v.contents {
-		home := filepath.Join(k.home, name)
+		home := filepath.Join(m.home, name)
 		if file.Sum == "" || survey.BelongsToCode(name) || fileset.Covers(v.Replicated, name) || !exists(home) {
 			continue
 		}
@@ -47,9 +47,9 @@ func (k *Keeper) findLocalChanges(v *visit, w written, seenWriting []string) err
 	if len(differing) == 0 {
 		return nil
 	}
-	isLocalChange := k.localChanges(v)
+	isLocalChange := m.localChanges(v)
 	kept := slices.DeleteFunc(differing, func(name string) bool {
-		home := filepath.Join(k.home, name)
+		home := filepath.Join(m.home, name)
 		return isReal(home) && !slices.Contains(seenWriting, name) && !hasFilledJournal(home) && !isLocalChange(name)
 	})
 	for _, name := range kept {
@@ -57,7 +57,7 @@ func (k *Keeper) findLocalChanges(v *visit, w written, seenWriting []string) err
 	}
 	if len(kept) > 0 {
 		slices.Sort(kept)
-		k.o.Logger.Info("the bot keeps this machine's version of files that the release has too",
+		m.o.Logger.Info("the bot keeps this machine's version of files that the release has too",
 			zap.String("code", "bot_files_kept"), zap.Strings("files", firstFew(kept)))
 	}
 	return nil
@@ -65,27 +65,27 @@ func (k *Keeper) findLocalChanges(v *visit, w written, seenWriting []string) err
 
 // localChanges returns a test for whether a file in the home was changed after it came to this machine. git knows that
 // exactly. Without git, it holds for a file that is newer than all code.
-func (k *Keeper) localChanges(v *visit) func(name string) bool {
-	if changed, err := k.changesByGit(); err == nil {
+func (m *Mover) localChanges(v *visit) func(name string) bool {
+	if changed, err := m.changesByGit(); err == nil {
 		return changed.covers
 	}
 	var newestCode time.Time
 	for name := range v.contents {
-		info, err := os.Lstat(filepath.Join(k.home, name))
+		info, err := os.Lstat(filepath.Join(m.home, name))
 		isCode := survey.BelongsToCode(name) && !survey.IsBuildOutput(name)
 		if err == nil && isCode && info.ModTime().After(newestCode) {
 			newestCode = info.ModTime()
 		}
 	}
 	return func(name string) bool {
-		info, err := os.Lstat(filepath.Join(k.home, name))
+		info, err := os.Lstat(filepath.Join(m.home, name))
 		return err == nil && info.ModTime().After(newestCode.Add(uploadTime))
 	}
 }
 
 // changesByGit returns the files and folders in the home that git doesn't track, or that differ from its version.
-func (k *Keeper) changesByGit() (written, error) {
-	out, err := k.listWithGit("--modified", "--others", "--directory")
+func (m *Mover) changesByGit() (written, error) {
+	out, err := m.listWithGit("--modified", "--others", "--directory")
 	changed := written{}
 	for name := range strings.SplitSeq(out, "\x00") {
 		changed[strings.TrimSuffix(name, "/")] = ""
@@ -96,47 +96,48 @@ func (k *Keeper) changesByGit() (written, error) {
 // findEarlierFiles adds to w what the home has and the release lacks, such as config.json, or the data that the bot has
 // written before its first deploy. Only this machine has those files, so the status has to name them even if the bot
 // never writes them again. It looks as rarely as findLocalChanges.
-func (k *Keeper) findEarlierFiles(v *visit, w written) {
-	if exists(filepath.Join(k.store, comparedFile)) {
+func (m *Mover) findEarlierFiles(v *visit, w written) {
+	if exists(filepath.Join(m.store, comparedFile)) {
 		return
 	}
-	changed, noGit := k.changesByGit()
-	for _, name := range (&chooser{k, v, w}).choose() {
+	changed, noGit := m.changesByGit()
+	for _, name := range (&chooser{m, v, w}).choose() {
 		// What git tracks unchanged is something that the project has dropped since.
 		isOfThisMachine := noGit != nil || changed.covers(name)
-		if isOfThisMachine && k.mayMove(name, w) && !survey.IsInBuildFolder(name) && !w.covers(name) {
+		if isOfThisMachine && m.mayMove(name, w) && !survey.IsInBuildFolder(name) && !w.covers(name) {
 			w[name] = ""
 		}
 	}
 }
 
 // markCompared notes that findLocalChanges has looked, and that its result is saved.
-func (k *Keeper) markCompared() error {
-	if exists(filepath.Join(k.store, comparedFile)) {
+func (m *Mover) markCompared() error {
+	if exists(filepath.Join(m.store, comparedFile)) {
 		return nil
 	}
-	return durable.WriteFile(k.store, comparedFile, nil)
+	return durable.WriteFile(m.store, comparedFile, nil)
 }
 
-// adoptOldReleases makes the records for the releases in dirs that version 0.2b has installed, which kept none. All
-// that is newer than such a release's install was written by the bot, and leave then brings it home.
-func (k *Keeper) adoptOldReleases(dirs []string) error {
+// Adopt makes the records for the releases in dirs that version 0.2b has installed, which kept none. All that is newer
+// than such a release's install was written by the bot, and leave then brings it home. Until then, no other method
+// knows of those files.
+func (m *Mover) Adopt(dirs []string) error {
 	for _, dir := range dirs {
 		var install struct {
 			At time.Time `json:"at"`
 		}
 		folder := filepath.Dir(dir)
-		isOld := dir != k.home && !exists(filepath.Join(folder, contentsFile))
+		isOld := !exists(filepath.Join(folder, contentsFile))
 		if !isOld || load(folder, "installed.json", &install) != nil {
 			continue
 		}
-		if err := k.markCompared(); err != nil {
+		if err := m.markCompared(); err != nil {
 			return err
 		}
 		// The visit is saved first: after a crash, the missing contents make the next start come here again.
-		v := &visit{dir: dir, Began: install.At, Replicated: k.replicated()}
-		k.o.Cluster.View(func(state *fsm.State) {
-			b := state.Bot(k.o.Settings.Bot)
+		v := &visit{dir: dir, Began: install.At, Replicated: m.replicated()}
+		m.o.Cluster.View(func(state *fsm.State) {
+			b := state.Bot(m.o.Settings.Bot)
 			v.KeepsLinks = state.Rules < fsm.RulesMovedFiles
 			v.RanAtHomeSince = b == nil || b.Releases.Current == 0
 		})

@@ -20,18 +20,18 @@ import (
 
 // leave brings the bot's files home from a release in which no copy runs. After a crash it can be repeated from the
 // start. others are the other releases that have files of the bot, or links to them.
-func (k *Keeper) leave(v *visit, others []*visit) error {
-	a := k.newAside("the working directory and the release each had a version")
+func (m *Mover) leave(v *visit, others []*visit) error {
+	a := m.newAside("the working directory and the release each had a version")
 	defer a.report()
 	for _, name := range v.Moved {
-		if err := k.moveBack(v, name, a); err != nil {
+		if err := m.moveBack(v, name, a); err != nil {
 			return err
 		}
 	}
 
 	// The list is saved first. A file that is in the home and not in the list would be taken for the owner's.
-	found := k.newIn(v, "")
-	before, err := k.noteWritten(v, found)
+	found := m.newIn(v, "")
+	before, err := m.noteWritten(v, found)
 	if err != nil {
 		return err
 	}
@@ -39,7 +39,7 @@ func (k *Keeper) leave(v *visit, others []*visit) error {
 	isEmptied := true
 	for _, name := range found {
 		// A copy that overlaps may have the database open through a link, and SQLite stops writing if it is moved.
-		if len(k.running) > 0 && hasDatabase(v.dir, name) {
+		if len(m.running) > 0 && hasDatabase(v.dir, name) {
 			isEmptied = false
 			continue
 		}
@@ -47,14 +47,14 @@ func (k *Keeper) leave(v *visit, others []*visit) error {
 		// if this copy had a link to it, or if the bot has since run in the home.
 		cameFromOverlap := !v.Exclusive && before.covers(name)
 		homeIsTheBots := cameFromOverlap || linked.covers(name) || v.RanAtHomeSince
-		if err := k.bringHome(v, name, homeIsTheBots, a); err != nil {
+		if err := m.bringHome(v, name, homeIsTheBots, a); err != nil {
 			return err
 		}
-		if err := k.redirect(others, v, name); err != nil {
+		if err := m.redirect(others, v, name); err != nil {
 			return err
 		}
 		if used := filepath.Join(v.dir, name); v.KeepsLinks && !exists(used) {
-			if err := putLink(filepath.Join(k.home, name), used); err != nil {
+			if err := putLink(filepath.Join(m.home, name), used); err != nil {
 				return err
 			}
 		}
@@ -62,7 +62,7 @@ func (k *Keeper) leave(v *visit, others []*visit) error {
 	if !isEmptied || v.KeepsLinks {
 		return nil
 	}
-	if err := k.removeLinks(v); err != nil {
+	if err := m.removeLinks(v); err != nil {
 		return err
 	}
 	return durable.Remove(filepath.Dir(v.dir), visitFile)
@@ -70,12 +70,12 @@ func (k *Keeper) leave(v *visit, others []*visit) error {
 
 // moveBack undoes moveIn, from whatever state the program, the owner or a crash has left. Afterwards the release has a
 // link to the home.
-func (k *Keeper) moveBack(v *visit, name string, a *aside) (err error) {
-	home := filepath.Join(k.home, name)
+func (m *Mover) moveBack(v *visit, name string, a *aside) (err error) {
+	home := filepath.Join(m.home, name)
 	used := filepath.Join(v.dir, name)
-	homeHasOurLink := isLinkTo(home, k.wayTo(v.dir, name)) // the link that leads into the release
+	homeHasOurLink := isLinkTo(home, m.wayTo(v.dir, name)) // the link that leads into the release
 	switch {
-	case !exists(used) || k.isBack(v, name):
+	case !exists(used) || m.isBack(v, name):
 		// The release has nothing to give back. Either the program has deleted the file, and the home's link leads
 		// nowhere, or the file is in the home, because a crash came before its move in or after its move back.
 		if homeHasOurLink {
@@ -86,14 +86,14 @@ func (k *Keeper) moveBack(v *visit, name string, a *aside) (err error) {
 		}
 	case homeHasOurLink: // the usual case
 		err = withJournals(used, home, moveOverLink)
-	case exists(home) && k.isPristine(v, name):
+	case exists(home) && m.isPristine(v, name):
 		return nil // the move never began, so this is the release's own version
-	case k.isEdited(name, used):
+	case m.isEdited(name, used):
 		// The owner has replaced the home's link with a newer file, which counts as it would without botnode.
 		err = a.take(used, name)
 	default:
 		// The home's link was deleted, or replaced by something older than the bot's version.
-		err = k.bringHome(v, name, false, a)
+		err = m.bringHome(v, name, false, a)
 	}
 	if err != nil {
 		return err
@@ -103,9 +103,9 @@ func (k *Keeper) moveBack(v *visit, name string, a *aside) (err error) {
 
 // isBack reports whether a release has only a link in the place of a file, which is then in the home. That link leads
 // to the home, or it is the one that belongs in the home, and has just changed places with the file or was about to.
-func (k *Keeper) isBack(v *visit, name string) bool {
+func (m *Mover) isBack(v *visit, name string) bool {
 	used := filepath.Join(v.dir, name)
-	return isLinkTo(used, k.wayTo(v.dir, name)) || k.leadsHome(v, name)
+	return isLinkTo(used, m.wayTo(v.dir, name)) || m.leadsHome(v, name)
 }
 
 // moveOverLink moves a file or a folder to a location that has a link.
@@ -122,26 +122,26 @@ func moveOverLink(from, to string) error {
 // newIn returns the files and folders in one folder of a release that the program has made or changed, and that belong
 // in the home. Code that a start has built or changed stays in its release, and so does code that would replace the
 // owner's.
-func (k *Keeper) newIn(v *visit, folder string) []string {
-	w, _ := k.loadWritten() // without the list, less code is taken home
-	names, _ := k.findNew(v, w, folder)
+func (m *Mover) newIn(v *visit, folder string) []string {
+	w, _ := m.loadWritten() // without the list, less code is taken home
+	names, _ := m.findNew(v, w, folder)
 	return names
 }
 
 // findNew is newIn. all says that everything in the folder belongs in the home.
-func (k *Keeper) findNew(v *visit, w written, folder string) (names []string, all bool) {
+func (m *Mover) findNew(v *visit, w written, folder string) (names []string, all bool) {
 	all = true
 	for _, name := range children(v.dir, folder) {
 		at := filepath.Join(v.dir, name)
-		home := filepath.Join(k.home, name)
+		home := filepath.Join(m.home, name)
 		info, err := os.Lstat(at)
 		switch {
 		case err == nil && isJournal(at):
 			continue
-		case err != nil || k.staysInRelease(v, name, info):
+		case err != nil || m.staysInRelease(v, name, info):
 			all = false
 		case info.IsDir():
-			below, allBelow := k.findNew(v, w, name)
+			below, allBelow := m.findNew(v, w, name)
 			if allBelow && !v.contents.has(name) && !exists(home) {
 				below = []string{name}
 			}
@@ -157,14 +157,14 @@ func (k *Keeper) findNew(v *visit, w written, folder string) (names []string, al
 }
 
 // staysInRelease reports whether an entry of a release's folder is none of the bot's files.
-func (k *Keeper) staysInRelease(v *visit, name string, info fs.FileInfo) bool {
+func (m *Mover) staysInRelease(v *visit, name string, info fs.FileInfo) bool {
 	isSpecial := info.Mode().Type()&^(fs.ModeDir|fs.ModeSymlink) != 0 // such as a socket
 	switch {
 	case isSpecial, fileset.Covers(v.Replicated, name):
 		return true
 	case !info.Mode().IsRegular() && survey.IsDependency(info.Name()):
 		return true
-	case info.Mode().Type() == fs.ModeSymlink && k.isOurLink(v, name):
+	case info.Mode().Type() == fs.ModeSymlink && m.isOurLink(v, name):
 		return true
 	case info.IsDir():
 		return false
@@ -176,13 +176,13 @@ func (k *Keeper) staysInRelease(v *visit, name string, info fs.FileInfo) bool {
 
 // noteWritten adds to the list of the bot's files what the program has made or changed during a visit: the names that
 // were found in the release, and the files that it was given and has written to. It returns the list as it was before.
-func (k *Keeper) noteWritten(v *visit, found []string) (before written, err error) {
-	before, err = k.loadWritten()
+func (m *Mover) noteWritten(v *visit, found []string) (before written, err error) {
+	before, err = m.loadWritten()
 	if err != nil {
 		return nil, err
 	}
 	w := maps.Clone(before)
-	for _, name := range slices.Concat(found, k.writtenOfGiven(v, before)) {
+	for _, name := range slices.Concat(found, m.writtenOfGiven(v, before)) {
 		if !w.covers(name) {
 			w[name] = v.contents[name].Sum
 		}
@@ -190,17 +190,17 @@ func (k *Keeper) noteWritten(v *visit, found []string) (before written, err erro
 	if len(w) == len(before) {
 		return before, nil
 	}
-	return before, save(k.store, writtenFile, w)
+	return before, save(m.store, writtenFile, w)
 }
 
 // writtenOfGiven returns the files that the program has written among those that a visit has taken from the home. It
 // leaves out what is known to be the bot's.
-func (k *Keeper) writtenOfGiven(v *visit, known written) (names []string) {
+func (m *Mover) writtenOfGiven(v *visit, known written) (names []string) {
 	for _, top := range slices.Concat(v.Moved, v.Linked) {
 		if known.covers(top) {
 			continue
 		}
-		dir := k.home
+		dir := m.home
 		if isReal(filepath.Join(v.dir, top)) {
 			dir = v.dir
 		}
@@ -219,8 +219,8 @@ func (k *Keeper) writtenOfGiven(v *visit, known written) (names []string) {
 // bringHome moves a file or a folder from a release to the home. homeIsTheBots says that what the home has under that
 // name is the bot's too. Then the newer version counts, and an older one in the home is overwritten. Any other version
 // that has to give way is moved aside.
-func (k *Keeper) bringHome(v *visit, name string, homeIsTheBots bool, a *aside) error {
-	home := filepath.Join(k.home, name)
+func (m *Mover) bringHome(v *visit, name string, homeIsTheBots bool, a *aside) error {
+	home := filepath.Join(m.home, name)
 	used := filepath.Join(v.dir, name)
 	switch {
 	case isSameFile(home, used): // a journal that a crash has left at both locations
@@ -234,22 +234,22 @@ func (k *Keeper) bringHome(v *visit, name string, homeIsTheBots bool, a *aside) 
 			return err
 		}
 	}
-	if err := k.makeFolderFor(name, a); err != nil {
+	if err := m.makeFolderFor(name, a); err != nil {
 		return err
 	}
 	return withJournals(used, home, files.Move)
 }
 
 // makeFolderFor creates the folders above a name in the home. A file that is in their way is moved aside.
-func (k *Keeper) makeFolderFor(name string, a *aside) error {
+func (m *Mover) makeFolderFor(name string, a *aside) error {
 	for above := filepath.Dir(name); above != "."; above = filepath.Dir(above) {
-		if at := filepath.Join(k.home, above); isReal(at) && !isFolder(at) {
+		if at := filepath.Join(m.home, above); isReal(at) && !isFolder(at) {
 			if err := a.take(at, above); err != nil {
 				return err
 			}
 		}
 	}
-	return os.MkdirAll(filepath.Dir(filepath.Join(k.home, name)), 0o700)
+	return os.MkdirAll(filepath.Dir(filepath.Join(m.home, name)), 0o700)
 }
 
 func isSameFile(a, b string) bool {
@@ -260,18 +260,18 @@ func isSameFile(a, b string) bool {
 
 // redirect is for a file or a folder that has gone home from the release from. It points the links that other releases
 // have to it at the home, and gives such a link to the running releases that have nothing under that name.
-func (k *Keeper) redirect(others []*visit, from *visit, top string) error {
+func (m *Mover) redirect(others []*visit, from *visit, top string) error {
 	for _, other := range others {
-		if k.running[other.dir] == 0 {
+		if m.running[other.dir] == 0 {
 			continue
 		}
 		if !exists(filepath.Join(other.dir, top)) {
 			// The link is only a convenience, and a file may be in the place of its folder.
-			_ = putLink(filepath.Join(k.home, top), filepath.Join(other.dir, top))
+			_ = putLink(filepath.Join(m.home, top), filepath.Join(other.dir, top))
 		}
 		err := walk(other.dir, top, func(name string, _ fs.FileInfo) error {
 			if at := filepath.Join(other.dir, name); isLinkTo(at, filepath.Join(from.dir, name)) {
-				return putLink(filepath.Join(k.home, name), at)
+				return putLink(filepath.Join(m.home, name), at)
 			}
 			return nil
 		})
@@ -284,10 +284,10 @@ func (k *Keeper) redirect(others []*visit, from *visit, top string) error {
 
 // removeLinks takes our links out of a release, so that none of them can outlive its file. The links to replicated
 // paths stay: worker/files takes a missing one for a file that the program has deleted.
-func (k *Keeper) removeLinks(v *visit) error {
+func (m *Mover) removeLinks(v *visit) error {
 	return walk(v.dir, "", func(name string, info fs.FileInfo) error {
 		isLink := info.Mode().Type() == fs.ModeSymlink
-		if isLink && k.isOurLink(v, name) && !slices.Contains(v.Replicated, name) {
+		if isLink && m.isOurLink(v, name) && !slices.Contains(v.Replicated, name) {
 			return remove(filepath.Join(v.dir, name))
 		}
 		return skipDependencies(name, info)

@@ -93,8 +93,7 @@ func TestTheReleasesAreDeletedWhileTheyHaveTheFiles(t *testing.T) {
 func TestTheWorkingDirectoryIsMovedAfterACrash(t *testing.T) {
 	for _, overlap := range []bool{false, true} {
 		b := newBed(t, "bot.js=0 .env=e")
-		b.o.Settings.Overlap = overlap
-		b.restart()
+		b.known.IsAlone = !overlap
 		b.install("bot.js=1")
 		b.start(1)
 		moved := filepath.Join(resolve(t.TempDir()), "moved")
@@ -171,7 +170,7 @@ func TestGitStashDoesNotResetTheBotsFiles(t *testing.T) {
 	dir := b.install("bot.js=1 xp.json=seed")
 	end := b.start(1)
 	git("git checkout -q -- .") // as the first half of `git stash` does
-	b.k.takeEdits(dir, []string{"db.json"})
+	b.m.TakeEdits()
 	b.has(dir, "bot.js=1 db.json=live xp.json=live")
 	end()
 	b.must(os.RemoveAll(b.home + "/.git"))
@@ -207,31 +206,16 @@ func TestVersion02bWasRolledBackToTheOwnersCode(t *testing.T) {
 	b.must(save(filepath.Dir(old), "installed.json", map[string]any{"at": time.Now().Add(-time.Second)}))
 	b.write(old, "xp.json=old")
 	b.write(b.home, "xp.json=live")
-	b.o.Served = func() []string { return []string{old} }
-	b.restart()
+	b.must(b.m.Adopt([]string{old}))
 	b.start(0)
 	b.has(b.home, "bot.js=0 xp.json=live")
 	b.hasAside("xp.json=old")
 }
 
-// The survey holds its own lock while it calls Written, and takes that lock in SeenWriting.
-func TestAStartDoesNotDeadlockWithTheSurvey(t *testing.T) {
-	b := newBed(t, "bot.js=0 words.json=0")
-	b.k.o.SeenWriting = func() []string {
-		if !b.k.mu.TryLock() {
-			t.Fatal("SeenWriting is called with the keeper's lock")
-		}
-		b.k.mu.Unlock()
-		return nil
-	}
-	b.install("bot.js=1 words.json=1")
-	b.start(1)
-}
-
 func TestVersion02bFindsTheFilesWhileTheRulesAreHeld(t *testing.T) {
 	b := newBed(t, "bot.js=0 .env=e")
 	first := b.install("bot.js=1 giveaways.json=seed")
-	_, err := b.k.enter(first, start{rulesAreHeld: true})
+	_, err := b.m.enter(first, start{rulesAreHeld: true})
 	b.must(err)
 	b.write(first, "giveaways.json=five xp.json=x")
 	b.restart()

@@ -131,15 +131,15 @@ func (v *visit) save() error { return save(filepath.Dir(v.dir), visitFile, v) }
 func HoldsFiles(dir string) bool { return exists(filepath.Join(filepath.Dir(dir), visitFile)) }
 
 // visits returns the releases that may have files of the bot, in the order in which the bot has started in them.
-func (k *Keeper) visits() (all []*visit, err error) {
-	folders, err := os.ReadDir(k.store)
+func (m *Mover) visits() (all []*visit, err error) {
+	folders, err := os.ReadDir(m.store)
 	for _, folder := range folders {
-		dir := filepath.Join(k.store, folder.Name(), "app")
+		dir := filepath.Join(m.store, folder.Name(), "app")
 		if !HoldsFiles(dir) {
 			continue
 		}
 		v, err := loadVisit(dir)
-		if isMissing(err) { // a crash has interrupted adoptOldReleases
+		if isMissing(err) { // a crash has interrupted Adopt
 			continue
 		}
 		if err != nil {
@@ -156,9 +156,9 @@ func (k *Keeper) visits() (all []*visit, err error) {
 // the last release had, or "".
 type written map[string]string
 
-func (k *Keeper) loadWritten() (written, error) {
+func (m *Mover) loadWritten() (written, error) {
 	w := written{}
-	return w, unlessMissing(load(k.store, writtenFile, &w))
+	return w, unlessMissing(load(m.store, writtenFile, &w))
 }
 
 // covers reports whether a name, or a folder above it, is in the list.

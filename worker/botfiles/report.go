@@ -16,16 +16,13 @@ const maxListed = 20_000
 
 // Written returns the files that the bot is known to have written on this node since its first deploy, including what a
 // running copy has written so far.
-func (k *Keeper) Written() []string { return slices.Sorted(maps.Keys(k.locateWritten())) }
+func (m *Mover) Written() []string { return slices.Sorted(maps.Keys(m.locateWritten())) }
 
 // locateWritten maps each name that Written returns to the file's location.
-func (k *Keeper) locateWritten() map[string]string {
-	k.mu.Lock()
-	defer k.mu.Unlock()
+func (m *Mover) locateWritten() map[string]string {
 	// The errors are ignored, since the bot's next start meets and reports them.
-	_ = k.adoptOldReleases(k.o.Served())
-	w, _ := k.loadWritten()
-	visits, _ := k.visits()
+	w, _ := m.loadWritten()
+	visits, _ := m.visits()
 	all := make(map[string]string)
 	add := func(dir, top string) {
 		_ = walk(dir, top, func(name string, info fs.FileInfo) error { // the function returns no error
@@ -39,14 +36,14 @@ func (k *Keeper) locateWritten() map[string]string {
 		})
 	}
 	for name := range w {
-		add(k.home, name)
+		add(m.home, name)
 	}
 	for _, v := range visits {
-		for _, name := range k.writtenOfGiven(v, w) {
-			add(k.home, name)
+		for _, name := range m.writtenOfGiven(v, w) {
+			add(m.home, name)
 			add(v.dir, name)
 		}
-		for _, top := range k.newIn(v, "") {
+		for _, top := range m.newIn(v, "") {
 			add(v.dir, top)
 		}
 	}
@@ -72,9 +69,9 @@ func (v *visit) wasOnlyRead(at string) bool {
 //
 // As with git, a file conflicts if the new release changes it too. Code is the exception: no release takes it over from
 // another, so the bot's change would be lost even if the new release leaves that file as it was.
-func (k *Keeper) Conflicts(dir string, current, next fileset.Set) (names []string) {
-	replicated := k.replicated()
-	ofTheBot := k.locateWritten()
+func (m *Mover) Conflicts(dir string, current, next fileset.Set) (names []string) {
+	replicated := m.replicated()
+	ofTheBot := m.locateWritten()
 	v, err := loadVisit(dir)
 	for file := range next.All() {
 		name := file.Path

@@ -79,8 +79,6 @@ type Keeper struct {
 	current atomic.Pointer[folder] // the folder that was opened last
 }
 
-var _ worker.Keeper = (*Keeper)(nil)
-
 // New returns a keeper, which touches nothing before Open.
 func New(o Options) *Keeper {
 	o.times = cmp.Or(o.times, defaultTimes)
@@ -89,8 +87,8 @@ func New(o Options) *Keeper {
 	return k
 }
 
-// Open implements worker.Keeper. It is called before a copy of the worker's program starts. When it returns, the files
-// on the disk are the cluster's, or later ones.
+// Open is called before a copy of the worker's program starts. When it returns, the files on the disk are the
+// cluster's, or later ones.
 func (k *Keeper) Open(ctx context.Context, at *worker.Place) (worker.Run, error) {
 	select {
 	case k.opening <- struct{}{}:
@@ -99,7 +97,7 @@ func (k *Keeper) Open(ctx context.Context, at *worker.Place) (worker.Run, error)
 		return nil, ctx.Err()
 	}
 	if len(at.Files) == 0 {
-		return withoutFiles{}, nil
+		return worker.EmptyRun{}, nil
 	}
 	r, err := k.open(ctx, at)
 	if err != nil {
@@ -107,12 +105,6 @@ func (k *Keeper) Open(ctx context.Context, at *worker.Place) (worker.Run, error)
 	}
 	return r, nil
 }
-
-// withoutFiles is the run of a copy that has no replicated paths.
-type withoutFiles struct{}
-
-func (withoutFiles) Started(worker.Processes)    {}
-func (withoutFiles) Close(context.Context, bool) {}
 
 // open lets a copy join the copies that are running. If none is, it opens a new folder.
 func (k *Keeper) open(ctx context.Context, at *worker.Place) (*run, error) {

@@ -78,11 +78,11 @@ func (b *bed) restart() {
 			Environment: worker.Environment{Token: token, Variables: append(os.Environ(), "H="+b.home,
 				"PATH="+b.home+"/bin:"+os.Getenv("PATH"), "DISCORD_TOKEN="+token, "NPM_TOKEN=s3cret-of-npm")},
 		},
-		Conflicts: func(string, fileset.Set, fileset.Set) []string {
+		Refusal: func(string, *fsm.Release, *fsm.Release) string {
 			if b.hasState.Load() {
-				return []string{"bot.db", "xp.json"}
+				return `the bot has changed "bot.db", "xp.json"`
 			}
-			return nil
+			return ""
 		},
 		times: times{b.timeout, 20 * time.Millisecond, 20 * time.Millisecond, time.Second, 10 * time.Millisecond},
 	})

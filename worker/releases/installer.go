@@ -15,7 +15,6 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/worker"
 )
 
@@ -24,9 +23,8 @@ type Options struct {
 	Cluster worker.Cluster
 	// Worker are the supervisor's options, which must have a Logger. Their Dir is the node's working directory.
 	Worker worker.Options
-	// Conflicts returns the files that the bot has changed, and that a deploy would replace. current are the files of
-	// the release that is installed in dir, and next those of the new release.
-	Conflicts func(dir string, current, next fileset.Set) []string
+	// Refusal says why the release next must not follow the release current, which is installed in dir, or returns "".
+	Refusal func(dir string, current, next *fsm.Release) string
 
 	times times // the zero value stands for usualTimes
 }

@@ -2,7 +2,6 @@ package releases
 
 import (
 	"context"
-	"fmt"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -93,7 +92,7 @@ func (in *Installer) attempt(j *job) {
 	}
 }
 
-// refuses reports whether a deploy has to be refused because it would replace files that the bot has changed. If so, it
+// refuses reports whether a deploy has to be refused because of files that the bot has changed. If so, it
 // records the refusal in the job's progress. A rollback to an older release is never refused, and neither is a deploy
 // with --leave-files, or the first one, since nothing shows whether that changes a file.
 func (in *Installer) refuses(j *job) bool {
@@ -103,27 +102,11 @@ func (in *Installer) refuses(j *job) bool {
 	if !replacesOlderRelease || r.LeavesFiles {
 		return false
 	}
-	files := in.o.Conflicts(in.store.files(folderOf(&v.current)), v.current.Set, r.Set)
-	if len(files) == 0 {
-		return false
+	why := in.o.Refusal(in.store.files(folderOf(&v.current)), &v.current, r)
+	if why != "" {
+		j.progress.set(fsm.InstallRefused, why)
 	}
-	j.progress.set(fsm.InstallRefused, "the bot has changed "+someOf(files)+", which this release would replace. "+
-		"To keep the bot's version, run `botnode files add PATH`, and deploy again. To take the release's version, "+
-		"deploy with --leave-files: the bot's is then moved to botnode-aside")
-	return true
-}
-
-// someOf lists the first few files. It keeps the list short, so that the advice after it still fits into a report.
-func someOf(files []string) string {
-	text := fmt.Sprintf("%.100q", files[0])
-	for i, name := range files[1:] {
-		longer := fmt.Sprintf("%s, %q", text, name)
-		if len(longer) > fsm.MaxKey/5 {
-			return fmt.Sprintf("%s and %d more", text, len(files)-1-i)
-		}
-		text = longer
-	}
-	return text
+	return why != ""
 }
 
 // progress is what a job has to report: its state, and the end of its commands' output. Both are kept within the sizes

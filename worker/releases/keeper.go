@@ -12,10 +12,8 @@ import (
 	"github.com/botnode/botnode/worker"
 )
 
-var _ worker.Keeper = (*Installer)(nil)
-
-// Open implements worker.Keeper. It is called before a copy (one run of the worker's program) starts, and points the
-// copy at the folder in which its release is installed. It also gives the copy the variables of `botnode env`.
+// Open is called before a copy (one run of the worker's program) starts, and points the copy at the folder in which its
+// release is installed. It also gives the copy the variables of `botnode env`.
 func (in *Installer) Open(_ context.Context, at *worker.Place) (worker.Run, error) {
 	at.Variables = in.variables()
 	if at.Release == 0 {

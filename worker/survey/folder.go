@@ -31,7 +31,7 @@ type folder struct {
 // list reads a folder level by level, so that the files near the top are found even if the listing stops at maxEntries.
 // It follows no symbolic links.
 func (s *Survey) list(dir string) *folder {
-	f := &folder{dir: dir, skipped: slices.Clone(s.o.Replicated()), files: make(map[string]fs.FileInfo)}
+	f := &folder{dir: dir, skipped: slices.Clone(s.replicated()), files: make(map[string]fs.FileInfo)}
 	for _, own := range []string{s.o.DataDir, s.o.BackupDir} {
 		if name, ok := f.relative(resolve(own)); ok && own != "" {
 			f.skipped = append(f.skipped, name)

@@ -23,10 +23,9 @@ type run struct {
 	ended     bool
 }
 
-// Open implements worker.Keeper. It only notes where a copy is about to start. It doesn't look at that folder, because
-// a take-over waits for Open.
-func (s *Survey) Open(_ context.Context, at *worker.Place) (worker.Run, error) {
-	return &run{s: s, release: at.Release, dir: resolve(at.Dir)}, nil
+// Watch notes where a copy is about to start. It doesn't look at that folder, because a take-over waits for it.
+func (s *Survey) Watch(at *worker.Place) worker.Run {
+	return &run{s: s, release: at.Release, dir: resolve(at.Dir)}
 }
 
 // Started implements worker.Run.

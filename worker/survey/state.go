@@ -31,7 +31,7 @@ const (
 // look examines the folders in which the worker runs or has run. It returns their state files, which are the files that
 // the bot writes and that nothing replicates. If the worker runs from the node's own folder and not from a release (a
 // deployed version of its code), look also returns a hash of that code.
-func (s *Survey) look(now situation) (found fsm.Folder) {
+func (s *Survey) look(now situation, written []string) (found fsm.Folder) {
 	s.looking.Lock()
 	defer s.looking.Unlock()
 	if now.release == 0 && !s.o.Settings.NeedsRelease {
@@ -47,7 +47,7 @@ func (s *Survey) look(now situation) (found fsm.Folder) {
 		found.StateFiles = f.stateFiles(slices.Concat(s.proven.add(f, sure), likely))
 		s.logNew(f.dir, found.StateFiles)
 	}
-	found.StateFiles = append(found.StateFiles, s.ofReleases(now.release)...)
+	found.StateFiles = append(found.StateFiles, s.ofReleases(now.release, written)...)
 	if now.release != 0 && s.hasOwnDotEnv() {
 		found.StateFiles = append(found.StateFiles, fsm.DotEnv)
 	}
@@ -60,14 +60,14 @@ func (s *Survey) look(now situation) (found fsm.Folder) {
 // that file, but a node without it would run the bot without its settings, often with no error.
 func (s *Survey) hasOwnDotEnv() bool {
 	_, err := os.Stat(filepath.Join(s.o.Home, fsm.DotEnv))
-	return err == nil && !fileset.Covers(s.o.Replicated(), fsm.DotEnv)
+	return err == nil && !fileset.Covers(s.replicated(), fsm.DotEnv)
 }
 
 // ofReleases returns the state files among those that the bot has written while it ran in releases. If such a file
 // is in a folder that the current release doesn't have, it returns that folder, since the bot will write more there.
-func (s *Survey) ofReleases(current uint64) (names []string) {
-	replicated := s.o.Replicated()
-	for _, name := range s.o.Written() {
+func (s *Survey) ofReleases(current uint64, written []string) (names []string) {
+	replicated := s.replicated()
+	for _, name := range written {
 		name = withoutJournalSuffix(name)
 		if isUnreplicatedState(name, replicated) {
 			names = append(names, name)

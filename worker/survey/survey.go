@@ -15,16 +15,15 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/worker"
 	"github.com/botnode/botnode/worker/link"
 )
 
 const (
-	// tick is how often the replicated state is read.
-	tick = time.Second
-	// usualWait is the time between two looks at the folder. After a change of the worker, the wait begins at tick and
-	// doubles up to usualWait.
+	// Interval is how often IsDue and Report are to be called.
+	Interval = time.Second
+	// usualWait is the time between two looks at the folder. After a change of the worker, the wait begins at Interval
+	// and doubles up to usualWait.
 	usualWait = 10 * time.Second
 	// For a large folder the wait is restFactor times as long as a look takes, but at most longestWait.
 	restFactor  = 1000
@@ -42,17 +41,15 @@ type Options struct {
 	// DataDir and BackupDir are the node's own folders, or "". The survey doesn't search them, and remembers its
 	// findings in DataDir.
 	DataDir, BackupDir string
-	// Replicated returns the paths whose files the cluster replicates.
-	Replicated func() []string
-	// Written returns the files that the bot has written in releases on this node.
-	Written func() []string
-	Logger  *zap.Logger
+	Logger             *zap.Logger
 }
 
-// Survey looks at the worker's folder from time to time. As a worker.Keeper it learns where each copy (one run of the
-// worker's program) starts, and Run does the looking.
+// Survey looks at the worker's folder from time to time. Only one goroutine may call IsDue, Look and Report.
 type Survey struct {
 	o Options
+
+	when  schedule
+	found fsm.Folder // by the last look
 
 	looking sync.Mutex // is held during a look, and guards the next three fields
 	hashes  hashes
@@ -63,9 +60,7 @@ type Survey struct {
 	runs []*run     // the oldest first; those that have ended stay until the next start
 }
 
-var _ worker.Keeper = (*Survey)(nil)
-
-// New returns a survey, which does nothing until Run.
+// New returns a survey, which hasn't looked yet.
 func New(o Options) *Survey {
 	s := &Survey{o: o, logged: make(map[string]bool)}
 	s.proven.load(o.DataDir)
@@ -79,30 +74,33 @@ func (s *Survey) SeenWriting() []string {
 	return s.proven.files
 }
 
-// Run looks at the folder from time to time until ctx ends, and reports what it finds if that has changed.
-func (s *Survey) Run(ctx context.Context) {
-	ticker := pause.NewTicker(tick)
-	defer ticker.Stop()
-	var found fsm.Folder
-	var when schedule
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-			now, recorded := s.view()
-			if !now.known {
-				continue
-			}
-			if began := time.Now(); when.due(now, began) {
-				found = s.look(now)
-				when.looked(began, time.Since(began))
-			}
-			s.report(ctx, found, recorded)
-			s.checkDisk(ctx)
-		}
-	}
+// IsDue reports whether it is time for a Look.
+func (s *Survey) IsDue() bool {
+	now, _ := s.view()
+	return now.known && s.when.due(now, time.Now())
 }
+
+// Look looks at the folder, after IsDue has said so. written are the files that the bot has written in releases on this
+// node. The time that it took to find those counts as part of the look.
+func (s *Survey) Look(written []string) {
+	s.found = s.look(s.when.seen, written)
+	s.when.looked(time.Since(s.when.asked))
+}
+
+// Report proposes what the last look has found, and whether the disk is full, unless the replicated state has that.
+func (s *Survey) Report(ctx context.Context) {
+	now, recorded := s.view()
+	if !now.known || s.when.next.IsZero() {
+		return
+	}
+	if s.found.Code != recorded.Code || !slices.Equal(s.found.StateFiles, recorded.StateFiles) {
+		s.propose(ctx, &fsm.ReportFolder{Bot: s.o.Settings.Bot, Node: s.o.Cluster.Self(), Folder: s.found})
+	}
+	s.checkDisk(ctx)
+}
+
+// replicated returns the paths whose files the cluster replicates.
+func (s *Survey) replicated() []string { return worker.ReplicatedPaths(s.o.Cluster, &s.o.Settings) }
 
 // situation is what the replicated state says of the worker. Any change of it is a reason to look at the folder.
 type situation struct {
@@ -136,15 +134,7 @@ func (s *Survey) view() (now situation, recorded fsm.Folder) {
 	return now, recorded
 }
 
-// report proposes the findings, unless the replicated state has them already.
-func (s *Survey) report(ctx context.Context, found, recorded fsm.Folder) {
-	if found.Code == recorded.Code && slices.Equal(found.StateFiles, recorded.StateFiles) {
-		return
-	}
-	s.propose(ctx, &fsm.ReportFolder{Bot: s.o.Settings.Bot, Node: s.o.Cluster.Self(), Folder: found})
-}
-
-// propose reports whether a command has been applied. After a failure, the next tick tries again.
+// propose reports whether a command has been applied. After a failure, the next Report tries again.
 func (s *Survey) propose(ctx context.Context, cmd fsm.Command) (succeeded bool) {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
@@ -154,10 +144,11 @@ func (s *Survey) propose(ctx context.Context, cmd fsm.Command) (succeeded bool) 
 
 // schedule says when to look at the folder next.
 type schedule struct {
-	seen situation     // at the last call of due
-	wait time.Duration // between two looks, for a small folder
-	took time.Duration // how long the last look took
-	next time.Time
+	seen  situation     // at the last call of due
+	asked time.Time     // the time of that call
+	wait  time.Duration // between two looks, for a small folder
+	took  time.Duration // how long the last look took
+	next  time.Time     // zero before the first look at this situation
 }
 
 // due reports whether it is time for a look. It always is after a change of the situation.
@@ -165,13 +156,14 @@ func (s *schedule) due(now situation, at time.Time) bool {
 	if now != s.seen {
 		*s = schedule{seen: now}
 	}
+	s.asked = at
 	return !at.Before(s.next)
 }
 
 // looked schedules the next look. It judges the folder's size by the faster of the last two looks, since a busy machine
 // may slow any single one.
-func (s *schedule) looked(at time.Time, took time.Duration) {
-	s.wait = min(max(2*s.wait, tick), usualWait)
-	s.next = at.Add(min(max(s.wait, restFactor*min(took, s.took)), longestWait))
+func (s *schedule) looked(took time.Duration) {
+	s.wait = min(max(2*s.wait, Interval), usualWait)
+	s.next = s.asked.Add(min(max(s.wait, restFactor*min(took, s.took)), longestWait))
 	s.took = took
 }

@@ -3,7 +3,6 @@
 package survey
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
@@ -53,28 +52,32 @@ func write(t *testing.T, dir, words string) {
 func surveyOf(t *testing.T, words string) *Survey {
 	home := resolve(t.TempDir())
 	write(t, home, words+" own/node.json")
-	s := New(Options{
-		Cluster:    memlog.NewNode(t, "b"),
-		Replicated: func() []string { return []string{"data", "kept.json"} },
-		Home:       home, DataDir: filepath.Join(home, "own"), Logger: zap.NewNop(),
-		Written:  func() []string { return nil },
-		Settings: link.Settings{Bot: "b"},
+	return New(Options{
+		Cluster: replicating(t, "data", "kept.json"), Settings: link.Settings{Bot: "b"},
+		Home: home, DataDir: filepath.Join(home, "own"), Logger: zap.NewNop(),
 	})
-	return s
+}
+
+// replicating returns a cluster in which paths are replicated.
+func replicating(t *testing.T, paths ...string) *memlog.Node {
+	node := memlog.NewNode(t, "b")
+	node.Must(t, &fsm.SetUpWorker{Bot: "b", WorkerSetup: fsm.WorkerSetup{Node: node.Self(), Paths: paths}})
+	ref := fsm.ConsumerRef{Bot: "b", Consumer: fsm.WorkerConsumer}
+	node.Must(t, &fsm.Offer{ConsumerRef: ref, Copy: fsm.Copy{ID: 1, Node: node.Self()}})
+	return node
 }
 
 // start adds a copy that has run since before the files were written.
 func start(t *testing.T, s *Survey, release uint64, g group) *run {
-	r, err := s.Open(t.Context(), &worker.Place{Release: release, Dir: s.o.Home})
-	must(t, err)
+	r := s.Watch(&worker.Place{Release: release, Dir: s.o.Home})
 	r.Started(g)
 	r.(*run).started = time.Now().Add(-time.Minute)
 	return r.(*run)
 }
 
-func expect(t *testing.T, s *Survey, now situation, want string) {
+func expect(t *testing.T, s *Survey, now situation, want string, written ...string) {
 	t.Helper()
-	if got := s.look(now).StateFiles; !slices.Equal(got, strings.Fields(want)) {
+	if got := s.look(now, written).StateFiles; !slices.Equal(got, strings.Fields(want)) {
 		t.Errorf("the state files are %q, want %q", got, want)
 	}
 }
@@ -113,7 +116,7 @@ func TestWhatTheAddonSaysIsRemembered(t *testing.T) {
 		t.Errorf("after a restart the bot was seen writing %q", got)
 	}
 	expect(t, s, situation{}, "config.json")
-	s.o.Replicated = func() []string { return []string{"config.json"} }
+	s.o.Cluster = replicating(t, "config.json")
 	expect(t, s, situation{}, "")
 }
 
@@ -121,15 +124,13 @@ func TestStateFilesOfReleases(t *testing.T) {
 	s := surveyOf(t, "bot.js")
 	core, logs := observer.New(zap.InfoLevel)
 	s.o.Logger = zap.New(core)
-	s.o.Written = func() []string {
-		return strings.Fields("bot.log config.json data/a.db kept.json seed.db seed.db-shm seed.db-wal welcome.png")
-	}
-	expect(t, s, situation{release: 1}, "config.json seed.db welcome.png")
-	expect(t, s, situation{}, "config.json seed.db welcome.png")
+	written := strings.Fields("bot.log config.json data/a.db kept.json seed.db seed.db-shm seed.db-wal welcome.png")
+	expect(t, s, situation{release: 1}, "config.json seed.db welcome.png", written...)
+	expect(t, s, situation{}, "config.json seed.db welcome.png", written...)
 	if logs.FilterField(zap.String("path", filepath.Join(s.o.Home, "seed.db"))).Len() != 1 {
 		t.Errorf("want the path once: %v", logs.All())
 	}
-	if code := s.look(situation{release: 1}).Code; code != "" {
+	if code := s.look(situation{release: 1}, nil).Code; code != "" {
 		t.Error(code)
 	}
 }
@@ -138,7 +139,7 @@ func TestADeployedBotsOwnDotEnvCounts(t *testing.T) {
 	s := surveyOf(t, "bot.js .env")
 	expect(t, s, situation{}, "")
 	expect(t, s, situation{release: 1}, ".env")
-	s.o.Replicated = func() []string { return []string{".env"} }
+	s.o.Cluster = replicating(t, ".env")
 	expect(t, s, situation{release: 1}, "")
 }
 
@@ -148,9 +149,8 @@ func TestManyFilesHideNoOther(t *testing.T) {
 	for i := range 3000 {
 		written = append(written, fmt.Sprintf("guilds/%d/a.json", i), fmt.Sprintf("avatars/%d.png", i))
 	}
-	s.o.Written = func() []string { return written }
-	expect(t, s, situation{release: 1}, "avatars guilds src welcome.png") // that release has none of the folders
-	got := s.look(situation{}).StateFiles
+	expect(t, s, situation{release: 1}, "avatars guilds src welcome.png", written...) // it has none of the folders
+	got := s.look(situation{}, written).StateFiles
 	if len(got) > fsm.MaxStateFiles {
 		t.Errorf("%d names", len(got))
 	}
@@ -186,7 +186,7 @@ func TestOnlyOpenFilesCountInAUsersHome(t *testing.T) {
 }
 
 func TestCode(t *testing.T) {
-	code := func(words string) string { return surveyOf(t, words).look(situation{}).Code }
+	code := func(words string) string { return surveyOf(t, words).look(situation{}, nil).Code }
 	const base = "package.json src/bot.ts "
 	for more, same := range map[string]bool{
 		"dist/bot.js xp.json .env node_modules/a/a.js data/cog.py own/addon.cjs package-lock.json": true,
@@ -205,14 +205,16 @@ func TestOnlyChangesAreReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, node := surveyOf(t, "bot.js"), memlog.NewNode(t, "b")
 		s.o.Cluster = node
-		ctx, cancel := context.WithCancel(t.Context())
-		defer cancel()
-		go s.Run(ctx)
 		reports := func(want uint64) {
 			t.Helper()
 			before := node.View(func(*fsm.State) {})
-			time.Sleep(time.Minute + tick/2)
-			synctest.Wait()
+			for range time.Minute / Interval {
+				time.Sleep(Interval)
+				if s.IsDue() {
+					s.Look(nil)
+				}
+				s.Report(t.Context())
+			}
 			if got := node.View(func(*fsm.State) {}) - before; got != want {
 				t.Errorf("%d reports, want %d", got, want)
 			}

@@ -3,14 +3,11 @@
 package botfiles
 
 import (
-	"context"
-	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/botnode/botnode/worker"
@@ -40,15 +37,15 @@ func TestWhatTheBotWritesStays(t *testing.T) {
 	b.write(first, "dist/bot.js=built dist/db.json=d __pycache__/a.pyc=p node_modules/.cache/a=n")
 	const ofTheBot = "welcome.png=w data/xp.json=x commands/custom.js=c .session/a/b.js=s bot.log=l dist/db.json=d"
 	const names = "welcome.png data/xp.json commands/custom.js .session/a/b.js bot.log dist/db.json"
-	b.same("while it runs", b.k.Written(), names)
+	b.same("while it runs", b.m.Written(), names)
 	end()
 	b.has(b.home, "bot.js=0 "+ofTheBot)
-	b.same("afterwards", b.k.Written(), names)
+	b.same("afterwards", b.m.Written(), names)
 
 	second := b.install("bot.js=2 commands/b.js=b data/.gitkeep")
 	end = b.start(2)
 	b.has(second, "bot.js=2 commands/b.js=b data/.gitkeep "+ofTheBot)
-	b.same("in the next release", b.k.Written(), names)
+	b.same("in the next release", b.m.Written(), names)
 	b.replace(second, "welcome.png", "w2")
 	b.must(os.Remove(second + "/bot.log"))
 	end()
@@ -69,20 +66,20 @@ func TestTheOwnersFilesGoInButNotHisCode(t *testing.T) {
 	b.writeAt(b.home, goes, time.Now().Add(-time.Hour))
 	end := b.start(1)
 	b.has(dir, "bot.js=1 words.json=1 "+goes)
-	b.same("only read", b.k.Written(), "")
+	b.same("only read", b.m.Written(), "")
 	b.write(dir, "data/a/b.json=b")
-	b.same("written", b.k.Written(), "data/a/b.json")
+	b.same("written", b.m.Written(), "data/a/b.json")
 	end()
 	b.has(b.home, stays+goes)
 	b.has(dir, "bot.js=1 words.json=1")
-	b.same("afterwards", b.k.Written(), "data/a/b.json")
+	b.same("afterwards", b.m.Written(), "data/a/b.json")
 }
 
 func TestFilesFromBeforeTheFirstReleaseAreTheBots(t *testing.T) {
 	b := newBed(t, "bot.js=0 config.json=c backups/b0/xp.json=x dist/words.json=w")
 	b.install("bot.js=1")
 	b.start(1)
-	b.same("never written again", b.k.Written(), "config.json backups/b0/xp.json")
+	b.same("never written again", b.m.Written(), "config.json backups/b0/xp.json")
 }
 
 func TestUnknownFilesInAHomeWithoutCodeAreOnlyLinked(t *testing.T) {
@@ -111,11 +108,11 @@ func TestTheOwnersLinkStaysALink(t *testing.T) {
 	b.must(os.Symlink(shared+"/a.json", b.home+"/config.json"))
 	dir := b.install("bot.js=1")
 	at := &worker.Place{Release: 1, Dir: dir, Files: []string{"data"}}
-	r, err := b.k.Open(t.Context(), at)
-	b.must(err)
+	b.must(b.m.Enter(at, b.known))
 	b.same("moved", at.Moved, "")
 	b.has(dir, "bot.js=1 config.json@=a")
-	r.Close(t.Context(), false)
+	b.m.Leave(at)
+	b.m.BringHome()
 	b.has(b.home, "bot.js=0 config.json@=a data@")
 	b.has(shared, "a.json=a")
 }
@@ -126,7 +123,7 @@ func TestATrackedFileThatTheBotHasChanged(t *testing.T) {
 	first := b.install("giveaways.json=seed" + code)
 	conflicts := func(next, want string) {
 		t.Helper()
-		b.same("conflicts with "+next, b.k.Conflicts(first, b.releases[1], setOf(next)), want)
+		b.same("conflicts with "+next, b.m.Conflicts(first, b.releases[1], setOf(next)), want)
 	}
 	end := b.start(1)
 	b.write(first, "giveaways.json=five new.json=n words.json=w dist/a.js=built package-lock.json=changed")
@@ -149,7 +146,7 @@ func TestATrackedFileThatTheBotHasChanged(t *testing.T) {
 	// This is what --leave-files does, once.
 	third := b.install("giveaways.json=other")
 	for _, want := range []string{"other", "six"} {
-		_, err := b.k.enter(third, start{replacesFiles: true, exclusive: true})
+		_, err := b.m.enter(third, start{replacesFiles: true, exclusive: true})
 		b.must(err)
 		b.has(third, "new.json=n giveaways.json="+want)
 		b.write(third, "giveaways.json=six")
@@ -167,7 +164,7 @@ func TestTheFirstReleaseKeepsWhatHasChangedOnTheMachine(t *testing.T) {
 		"it is newer than the code": func(b *bed) { b.write(b.home, "giveaways.json=five") },
 		"the survey has seen it": func(b *bed) {
 			b.writeAt(b.home, "giveaways.json=five", time.Now().Add(-2*time.Hour))
-			b.o.SeenWriting = func() []string { return []string{"giveaways.json"} }
+			b.known.SeenWriting = []string{"giveaways.json"}
 		},
 		"git knows": func(b *bed) {
 			if _, err := exec.LookPath("git"); err != nil {
@@ -232,27 +229,23 @@ func TestTheOwnersCodeIsNeverReplaced(t *testing.T) {
 }
 
 func TestAnEditThatReplacesTheLink(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		b := newBed(t, "bot.js=0 .env=e config.json=c xp.json=x", ".env")
-		dir := b.install("bot.js=1")
-		end := b.start(1)
-		b.replace(b.home, ".env", "edited")
-		b.replace(b.home, "config.json", "edited")
-		b.replace(b.home, "xp.json", "edited")
-		b.write(dir, "xp.json=later")
-		time.Sleep(editInterval)
-		synctest.Wait()
-		b.has(dir, "bot.js=1 .env=edited config.json=c xp.json=later")
-		end()
-		b.has(b.home, "bot.js=0 .env=edited config.json=edited xp.json=later")
-		b.hasAside(".env=e config.json=c xp.json=edited")
-	})
+	b := newBed(t, "bot.js=0 .env=e config.json=c xp.json=x", ".env")
+	dir := b.install("bot.js=1")
+	end := b.start(1)
+	b.replace(b.home, ".env", "edited")
+	b.replace(b.home, "config.json", "edited")
+	b.replace(b.home, "xp.json", "edited")
+	b.write(dir, "xp.json=later")
+	b.m.TakeEdits()
+	b.has(dir, "bot.js=1 .env=edited config.json=c xp.json=later")
+	end()
+	b.has(b.home, "bot.js=0 .env=edited config.json=edited xp.json=later")
+	b.hasAside(".env=e config.json=c xp.json=edited")
 }
 
 func TestOverlappingCopiesShareFilesThroughLinks(t *testing.T) {
 	b := newBed(t, "bot.js=0 .env=e")
-	b.o.Settings.Overlap = true
-	b.restart()
+	b.known.IsAlone = false
 	first := b.install("bot.js=1")
 	endFirst := b.start(1)
 	b.write(first, "xp.json=x bot.db=SQLITE")
@@ -285,28 +278,11 @@ func TestFilesOfVersion02bComeHome(t *testing.T) {
 	b.must(save(filepath.Dir(old), "installed.json", map[string]any{"at": time.Now().Add(-time.Second)}))
 	b.must(os.Symlink(b.home+"/data", old+"/data"))
 	b.write(old, "giveaways.json=five img/a.png=p")
-	b.o.Served = func() []string { return []string{old} }
-	b.restart()
-	b.same("before a start", b.k.Written(), "giveaways.json img/a.png")
+	b.must(b.m.Adopt([]string{old}))
+	b.same("before a start", b.m.Written(), "giveaways.json img/a.png")
 	dir := b.install("bot.js=2 giveaways.json=seed")
 	b.start(2)
 	b.has(dir, "bot.js=2 giveaways.json=five img/a.png=p data/a.json=a")
-}
-
-func TestFilesStayWhileTheReplicationReadsThem(t *testing.T) {
-	b := newBed(t, "bot.js=0 data/a.json=a", "data")
-	dir := b.install("bot.js=1")
-	end := b.start(1)
-	busy := errors.New("the last commit isn't done")
-	b.k.o.AwaitReplication = func(context.Context) error { return busy }
-	end()
-	if _, err := b.k.Open(t.Context(), &worker.Place{}); !errors.Is(err, busy) {
-		t.Errorf("a start: %v", err)
-	}
-	b.has(dir, "bot.js=1 data/a.json=a")
-	b.k.o.AwaitReplication = b.o.AwaitReplication
-	b.start(0)
-	b.has(b.home, "bot.js=0 data/a.json=a")
 }
 
 // crashes calls f, and stops it after a number of changes of the disk. It reports whether f got that far.
