@@ -9,6 +9,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/botnode/botnode/internal/configfile"
+	"github.com/botnode/botnode/internal/filekind"
 )
 
 // configFolders are where bots keep a file such as config.json.
@@ -21,7 +22,7 @@ func tokenInConfig() (token, from string, err error) {
 	for _, dir := range configFolders {
 		names, _ := filepath.Glob(filepath.Join(dir, "*")) // the pattern is well formed
 		for _, name := range names {
-			if !configfile.HasUsualName(filepath.ToSlash(name)) {
+			if !filekind.Is(filepath.ToSlash(name), filekind.Settings) {
 				continue
 			}
 			if found := configfile.Tokens(name); len(found) > 0 {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/filekind"
 	"github.com/botnode/botnode/internal/pack"
 	"github.com/botnode/botnode/worker/releases"
 )
@@ -149,7 +149,7 @@ func (p *deployPlan) decideSecrets(ctx context.Context) (needs []string) {
 func (p *deployPlan) nodesMayHave(name string) bool {
 	makes := func(command *string) bool { return command != nil && strings.Contains(*command, name) }
 	replicated := slices.Contains(p.packed.Replicated, name)
-	fromEachFolder := !p.list.SomeLackCode && !fileset.IsSource(name)
+	fromEachFolder := !p.list.SomeLackCode && !filekind.Is(name, filekind.Source)
 	fromFolder := p.list.OwnCode && (replicated || fromEachFolder)
 	return fromFolder || makes(p.options.Install) || makes(p.options.Build)
 }

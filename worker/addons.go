@@ -17,12 +17,6 @@ import (
 //go:embed addon/notstate.txt addon/discordjs/*.cjs addon/discordpy/sitecustomize.py addon/discordpy/botnode_addon/*.py
 var addonFiles embed.FS
 
-// NotStateRules returns the text of addon/notstate.txt, which lists the names of files that are never a bot's state.
-func NotStateRules() string {
-	text, _ := addonFiles.ReadFile("addon/notstate.txt") // it is embedded
-	return string(text)
-}
-
 // The paths, within the add-ons' folder, that go into the environment of Node.js or Bun, and of Python.
 const (
 	nodeEntry  = "addon/discordjs/addon.cjs"

@@ -14,6 +14,7 @@ import (
 	"github.com/botnode/botnode/internal/configfile"
 	"github.com/botnode/botnode/internal/envfile"
 	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/filekind"
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/pack"
 	"github.com/botnode/botnode/worker/link"
@@ -114,7 +115,7 @@ func secretsAmong(files []string, packed *pack.Packed) []string {
 	known := packed.Secrets()
 	return slices.DeleteFunc(slices.Clone(files), func(name string) bool {
 		inUsualFolder := slices.Contains([]string{".", "config", "src"}, path.Dir(name))
-		hasUsualName := name == dotEnv || configfile.HasUsualName(name)
+		hasUsualName := name == dotEnv || filekind.Is(name, filekind.Settings)
 		isCompiled := packed.Set.Get(strings.TrimSuffix(name, ".js")+".ts") != nil
 		isLeftOut := packed.Set.Get(name) == nil && !isCompiled
 		looksSecret := inUsualFolder && hasUsualName && isLeftOut
@@ -160,7 +161,7 @@ var readsEnvFile = regexp.MustCompile(`--env-file\b|loadEnvFile|dotenv_values|\.
 // needsEnvFile reports whether the bot needs .env as a file.
 func needsEnvFile(code fileset.Set, command []string) bool {
 	for f := range code.All() {
-		mayRead := fileset.IsSource(f.Path) || f.Path == "package.json"
+		mayRead := filekind.Is(f.Path, filekind.Source) || f.Path == "package.json"
 		if mayRead && readsEnvFile.MatchString(textOf(code, f.Path)) {
 			return true
 		}

@@ -6,16 +6,14 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/botnode/botnode/internal/filekind"
 	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/worker/survey"
 )
 
 var (
-	databaseName = regexp.MustCompile(`(?i)[^/]\.(db|db3|sqlite|sqlite3)$`)
-	dataFolder   = regexp.MustCompile(`(?i)^(data|db|database|databases|storage)$`)
-	// namedDatabase matches a database that the code names by itself, and not as the end of a longer path.
-	namedDatabase = regexp.MustCompile(
-		"(?:\\w\\(|[:=])\\s*[\"'`](?:sqlite(?:\\+\\w+)?:///?)?([\\w./-]+\\.(?:db|db3|sqlite|sqlite3))[\"'`]")
+	dataFolder = regexp.MustCompile(`(?i)^(data|db|database|databases|storage)$`)
+	// namedFile matches a file that the code names by itself, and not as the end of a longer path.
+	namedFile = regexp.MustCompile("(?:\\w\\(|[:=])\\s*[\"'`](?:sqlite(?:\\+\\w+)?:///?)?([\\w./-]+\\.\\w+)[\"'`]")
 	// writtenJSON matches a JSON file that the code writes, in JavaScript or in Python.
 	writtenJSON = regexp.MustCompile("writeFile(?:Sync)?\\(\\s*[\"'`]([\\w./-]+\\.json)[\"'`]|" +
 		`open\(\s*["']([\w./-]+\.json)["'],\s*(?:mode=)?["'][wa]`)
@@ -29,14 +27,14 @@ func proposeData(files []string, code fileset.Set, secrets []string) (paths []st
 		isInDataFolder := isInFolder && dataFolder.MatchString(top)
 		isLeftOut := code.Get(name) == nil && !slices.Contains(secrets, name)
 		isJSON := path.Ext(name) == ".json"
-		switch {
-		case survey.IsInBuildFolder(name) || survey.IsDisposable(name):
+		switch kind := filekind.Of(name); {
+		case kind.Is(filekind.BuildFolder | filekind.Disposable):
 			continue
-		case databaseName.MatchString(name):
+		case kind.Is(filekind.Database):
 			paths = append(paths, name)
-		case isInDataFolder && isLeftOut && !fileset.IsSource(name):
+		case isInDataFolder && isLeftOut && !kind.Is(filekind.Source):
 			paths = append(paths, name)
-		case !isInFolder && isLeftOut && isJSON && !survey.BelongsToCode(name):
+		case !isInFolder && isLeftOut && isJSON && !kind.Is(filekind.Code|filekind.Tooling):
 			paths = append(paths, name)
 		}
 	}
@@ -57,16 +55,16 @@ func proposeData(files []string, code fileset.Set, secrets []string) (paths []st
 // namedByCode returns the databases that the code names, and the JSON files that it writes.
 func namedByCode(code fileset.Set) (names []string) {
 	for f := range code.All() {
-		isTest := strings.Contains(f.Path, "test")
-		if !fileset.IsSource(f.Path) || isTest {
+		if kind := filekind.Of(f.Path); !kind.Is(filekind.Source) || kind.Is(filekind.Test) {
 			continue
 		}
 		text := textOf(code, f.Path)
-		found := namedDatabase.FindAllStringSubmatch(text, -1)
+		isNoDatabase := func(groups []string) bool { return !filekind.Is(groups[1], filekind.Database) }
+		found := slices.DeleteFunc(namedFile.FindAllStringSubmatch(text, -1), isNoDatabase)
 		found = append(found, writtenJSON.FindAllStringSubmatch(text, -1)...)
 		for _, groups := range found {
 			name := path.Clean(strings.Join(groups[1:], ""))
-			if fileset.CheckPath(name) == nil && !survey.IsDisposable(name) && !survey.BelongsToCode(name) {
+			if fileset.CheckPath(name) == nil && !filekind.Is(name, filekind.Disposable|filekind.Code) {
 				names = append(names, name)
 			}
 		}
@@ -82,8 +80,8 @@ func widen(name string, code fileset.Set) string {
 		return name
 	}
 	for f := range code.All() {
-		isPlaceholder := f.Kind == fileset.Folder || strings.HasPrefix(path.Base(f.Path), ".")
-		isData := f.Path == name || databaseName.MatchString(f.Path) || isJournal(f.Path, []string{name})
+		isPlaceholder := f.Kind == fileset.Folder || filekind.Is(f.Path, filekind.Placeholder)
+		isData := f.Path == name || filekind.Is(f.Path, filekind.Database) || isJournal(f.Path, []string{name})
 		if fileset.Within(f.Path, top) && !isPlaceholder && !isData {
 			return name
 		}

@@ -12,11 +12,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/botnode/botnode/internal/filekind"
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/filetar"
 	"github.com/botnode/botnode/internal/pack"
 	"github.com/botnode/botnode/internal/ssh"
-	"github.com/botnode/botnode/worker/survey"
 )
 
 // source is a folder with the bot's data and secrets. It is only ever read.
@@ -39,7 +39,7 @@ func (dir localFolder) list(context.Context) (files []string, _ []rival, err err
 		switch {
 		case err != nil:
 			return fs.SkipDir // a folder that can't be read can't be sent either
-		case entry.IsDir() && name != "." && survey.IsForeignFolder(entry.Name()):
+		case entry.IsDir() && name != "." && filekind.IsFolder(entry.Name(), filekind.Foreign):
 			return fs.SkipDir
 		case !entry.IsDir():
 			files = append(files, name)
@@ -110,8 +110,7 @@ func (f *Folder) list(ctx context.Context) (files []string, rivals []rival, err 
 	processes, listing, _ := strings.Cut(out.text.String(), "\x00")
 	for name := range strings.SplitSeq(listing, "\x00") {
 		name = strings.TrimPrefix(name, "./")
-		folders := strings.Split(name, "/")
-		if name != "" && !slices.ContainsFunc(folders[:len(folders)-1], survey.IsForeignFolder) {
+		if name != "" && !filekind.Is(name, filekind.Foreign) {
 			files = append(files, name)
 		}
 	}

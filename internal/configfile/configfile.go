@@ -1,11 +1,10 @@
-// Package configfile recognises the files in which a bot keeps its settings, such as config.json, and finds Discord
-// tokens in them. It only reads text: a config.js or a config.py is never run.
+// Package configfile reads the files in which a bot keeps its settings, such as config.json, and finds Discord tokens
+// in them. It only reads text: a config.js or a config.py is never run.
 package configfile
 
 import (
 	"io"
 	"os"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,11 +16,6 @@ import (
 const maxBytes = 1 << 20
 
 var (
-	formats = []string{
-		".json", ".jsonc", ".json5", ".yml", ".yaml", ".toml", ".ini", ".txt", ".js", ".cjs", ".mjs", ".ts", ".py",
-	}
-	usualName = regexp.MustCompile(`(?i)^(bot[_-]?)?(config|configuration|settings|secrets?|credentials|auth|token)$`)
-
 	// tokenForm matches Discord's tokens. The first part is a decimal id in base64, which no JWT begins with.
 	tokenForm = regexp.MustCompile(`^[MNO][\w-]{22,27}\.[\w-]{6,7}\.[\w-]{27,}$`)
 
@@ -30,22 +24,6 @@ var (
 	piece = regexp.MustCompile(`(?s:/\*.*?\*/|""".*?"""|'''.*?''')|(?m:(?:#|//|^[ \t]*;).*)|` +
 		`("(?:\\.|[^"\\\n])*"|'[^'\n]*'|[\w.-]+)`)
 )
-
-// HasFormat reports whether a file's name has the extension of a format in which bots keep their settings.
-func HasFormat(name string) bool { return slices.Contains(formats, path.Ext(name)) }
-
-// HasUsualName reports whether a file has a name like config.json or secrets.py, or like config.production.yml.
-func HasUsualName(name string) bool {
-	stem, _, _ := strings.Cut(path.Base(name), ".")
-	return HasFormat(name) && usualName.MatchString(stem) && !IsTemplate(name)
-}
-
-// IsTemplate reports whether a file has a name like config.example.json.
-func IsTemplate(name string) bool {
-	return slices.ContainsFunc(strings.Split(path.Base(name), "."), func(part string) bool {
-		return part == "example" || part == "sample" || part == "template"
-	})
-}
 
 // IsToken reports whether a text has the form of a Discord token.
 func IsToken(text string) bool { return tokenForm.MatchString(text) }

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 
+	"github.com/botnode/botnode/internal/filekind"
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/textfile"
 )
@@ -21,11 +21,6 @@ const (
 	// maxKeyFile is the size, in bytes, up to which a file is searched for botnode's tokens and keys.
 	maxKeyFile = 4 << 10
 )
-
-// localNames are the names of files and folders that belong to one machine. They are left out at any depth.
-var localNames = []string{
-	".git", "node_modules", ".venv", "__pycache__", "botnode-data", releasesDir, "botnode-aside",
-}
 
 // credential matches what --out writes for an admin token, a join token or a backup key.
 var credential = regexp.MustCompile(`^bn(admin|join|backup)\.\S+\.[\w-]{32,}(\s|$)`)
@@ -44,7 +39,7 @@ func (p *packer) excluded(name string, info fs.FileInfo) string {
 		return "the bot has written it"
 	case info.Name() == dotEnv:
 		return "it may have secrets; `botnode files put " + name + "` sends it"
-	case !info.IsDir() && isEnvVariant(info.Name()) && !slices.Contains(p.Include, name):
+	case !info.IsDir() && filekind.Is(name, filekind.EnvVariant) && !slices.Contains(p.Include, name):
 		return "it may have secrets; `botnode files put .env --from " + name + "` sends it as .env, and `--include " +
 			name + "` as code"
 	case info.IsDir() && isDataDir(local):
@@ -59,10 +54,10 @@ func (p *packer) excluded(name string, info fs.FileInfo) string {
 	return ""
 }
 
-// belongsToMachine reports whether a path is one of localNames, one of botnode's hidden files, or a virtual environment
-// of Python under any name.
+// belongsToMachine reports whether a path has a name such as node_modules, or is a virtual environment of Python under
+// any name.
 func belongsToMachine(local string, info fs.FileInfo) bool {
-	if slices.Contains(localNames, info.Name()) || strings.HasPrefix(info.Name(), ".botnode-") {
+	if filekind.Is(info.Name(), filekind.Local) {
 		return true
 	}
 	return !info.Mode().IsRegular() && exists(filepath.Join(local, "pyvenv.cfg"))
@@ -70,12 +65,6 @@ func belongsToMachine(local string, info fs.FileInfo) bool {
 
 func whyAbsent(name string) string {
 	return "it is a replicated path, but the cluster doesn't have it yet; `botnode files put " + name + "` sends it"
-}
-
-// isEnvVariant is true for a name such as .env.production, and false for a template such as .env.example.
-func isEnvVariant(base string) bool {
-	return strings.HasPrefix(base, dotEnv+".") &&
-		!slices.Contains([]string{".example", ".sample", ".template"}, filepath.Ext(base))
 }
 
 // isDataDir reports whether a folder is a node's data directory. The name node.json alone doesn't show that, since a

@@ -13,8 +13,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/botnode/botnode/internal/configfile"
 	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/filekind"
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/filetar"
 )
@@ -192,7 +192,7 @@ func (p *packer) visit(ctx context.Context, name string, inIgnoredFolder bool) e
 
 // noteToken warns of a file of settings that is sent although it has the bot's token.
 func (p *packer) noteToken(name string) {
-	if configfile.HasUsualName(name) && hasToken(p.local(name)) {
+	if filekind.Is(name, filekind.Settings) && hasToken(p.local(name)) {
 		p.Notes = append(p.Notes, name+" has a Discord token, and is sent as code; "+
 			"to make it a secret, name it in .gitignore, and deploy with --secrets")
 	}

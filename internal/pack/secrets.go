@@ -9,11 +9,9 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/internal/configfile"
+	"github.com/botnode/botnode/internal/filekind"
 	"github.com/botnode/botnode/internal/fileset"
 )
-
-// secretNames are the files with secrets that libraries and package managers read by themselves.
-var secretNames = []string{dotEnv, ".npmrc", ".yarnrc.yml"}
 
 var (
 	// quotedPath matches a path between quotes, in JavaScript or Python.
@@ -56,9 +54,8 @@ func (r *Packed) isSecret(name string) bool {
 	if r.clusterHas(name) || fileset.Covers(r.Written, name) || r.isCompiled(name) {
 		return false
 	}
-	inConfigFolder := isConfigFolder(path.Dir(name)) && configfile.HasFormat(name)
-	return slices.Contains(secretNames, path.Base(name)) || configfile.HasUsualName(name) || inConfigFolder ||
-		hasToken(local)
+	inConfigFolder := isConfigFolder(path.Dir(name)) && filekind.Is(name, filekind.SettingsFormat)
+	return filekind.Is(name, filekind.Secret|filekind.Settings) || inConfigFolder || hasToken(local)
 }
 
 // clusterHas reports whether a file is within a replicated path of which the cluster has any contents.
@@ -79,17 +76,17 @@ func hasToken(local string) bool {
 	if filepath.Base(local) == ".npmrc" {
 		return registryToken.MatchString(configfile.Text(local))
 	}
-	return configfile.HasFormat(local) && len(configfile.Tokens(local)) > 0
+	return filekind.Is(filepath.Base(local), filekind.SettingsFormat) && len(configfile.Tokens(local)) > 0
 }
 
-// ReaderOf returns a file of the release's code that imports or opens a file, or "" if there is no sign of one. The
-// files of secretNames are read by libraries and tools, so for .env it returns a file that uses such a library, and for
+// ReaderOf returns a file of the release's code that imports or opens a file, or "" if there is no sign of one. Files
+// of the kind Secret are read by libraries and tools, so for .env it returns a file that uses such a library, and for
 // the others "".
 func (r *Packed) ReaderOf(name string) string {
 	if path.Base(name) == dotEnv {
 		return r.readerOfDotEnv()
 	}
-	if slices.Contains(secretNames, path.Base(name)) {
+	if filekind.Is(name, filekind.Secret) {
 		return ""
 	}
 	module := strings.TrimSuffix(name, path.Ext(name))
@@ -105,7 +102,7 @@ func (r *Packed) ReaderOf(name string) string {
 
 func (r *Packed) readerOfDotEnv() string {
 	for f := range r.Set.All() {
-		mayRead := fileset.IsSource(f.Path) || f.Path == "package.json"
+		mayRead := filekind.Is(f.Path, filekind.Source) || f.Path == "package.json"
 		if !mayRead || strings.HasPrefix(f.Path, ".yarn/") { // Yarn's own code mentions dotenv
 			continue
 		}
@@ -121,7 +118,7 @@ func isPython(name string) bool { return path.Ext(name) == ".py" }
 // referencesOf returns the paths that a file of code names, and the modules that it imports, which have no extension.
 // Each may be relative to the bot's folder or to the file, so both readings are returned.
 func referencesOf(f *fileset.File) (paths, modules []string) {
-	if !fileset.IsSource(f.Path) {
+	if !filekind.Is(f.Path, filekind.Source) {
 		return nil, nil
 	}
 	dir := path.Dir(f.Path)

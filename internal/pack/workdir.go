@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/botnode/botnode/internal/filekind"
 	"github.com/botnode/botnode/internal/fileset"
 )
 
@@ -62,7 +63,7 @@ func (p *packer) readWritten() error {
 // noteStateFile adds a file to Written if the nodes report it. They name a folder in place of many files, and that
 // folder may also have the owner's code.
 func (p *packer) noteStateFile(name string, info fs.FileInfo) {
-	if !info.IsDir() && !fileset.IsSource(name) && fileset.Covers(p.StateFiles, name) {
+	if !info.IsDir() && !filekind.Is(name, filekind.Source) && fileset.Covers(p.StateFiles, name) {
 		p.Written = append(p.Written, name)
 	}
 }

@@ -8,15 +8,13 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/botnode/botnode/internal/filekind"
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/worker/survey"
 )
 
 // manyFiles is the number of files from which a folder counts as large.
 const manyFiles = 500
-
-// placeholders are the files that keep an empty folder in git.
-var placeholders = []string{".gitkeep", ".gitignore", ".keep"}
 
 // chooser decides which files and folders of the home go into a release, apart from the replicated ones. They are of
 // two kinds: those that the bot is known to have written, and all others that aren't code and that the release lacks,
@@ -64,7 +62,7 @@ func (c *chooser) unsent(name string) (names []string, canMove bool) {
 	case mayBeATools(at) && !c.mustMerge(name) && !c.clashes(name):
 		return []string{name}, true // without a look inside, since a tool's cache may be huge
 	case !info.IsDir() && !c.isMergedLink(name):
-		if c.visit.contents.has(name) || survey.BelongsToCode(name) {
+		if c.visit.contents.has(name) || filekind.Is(name, filekind.Code) {
 			return nil, false
 		}
 		// A relative link would lead elsewhere if its folder were moved.
@@ -97,7 +95,7 @@ func (c *chooser) ofTheBot(name string) (names []string) {
 		return nil
 	case !isFolder(at) && !c.isMergedLink(name):
 		// The release has lost its own version if the path was replicated once.
-		if c.visit.contents.has(name) && survey.BelongsToCode(name) && exists(filepath.Join(c.visit.dir, name)) {
+		if c.visit.contents.has(name) && filekind.Is(name, filekind.Code) && exists(filepath.Join(c.visit.dir, name)) {
 			return nil
 		}
 		return []string{name}
@@ -130,13 +128,15 @@ func (c *chooser) isMergedLink(name string) bool {
 }
 
 // mayBeATools reports whether a location has a folder such as .cache or .session, which may be a tool's or the bot's.
-func mayBeATools(at string) bool { return survey.IsForeignFolder(filepath.Base(at)) && isFolder(at) }
+func mayBeATools(at string) bool {
+	return filekind.IsFolder(filepath.Base(at), filekind.Foreign) && isFolder(at)
+}
 
 // isLargeData reports whether a folder of the home has very many files and no code, and the release has at most a
 // .gitkeep or the like there. Such a folder replaces the release's as a whole, since a take-over can't wait for its
 // files to be examined and moved one by one.
 func (c *chooser) isLargeData(folder string) bool {
-	isContent := func(name string) bool { return !slices.Contains(placeholders, path.Base(name)) }
+	isContent := func(name string) bool { return !filekind.Is(name, filekind.Placeholder) }
 	if c.hasExceptions(folder) || slices.ContainsFunc(children(c.visit.dir, folder), isContent) {
 		return false
 	}
@@ -144,7 +144,7 @@ func (c *chooser) isLargeData(folder string) bool {
 	err := filepath.WalkDir(filepath.Join(c.home, folder), func(_ string, d fs.DirEntry, err error) error {
 		if err == nil && !d.IsDir() {
 			count++
-			if !d.Type().IsRegular() || survey.BelongsToCode(d.Name()) {
+			if !d.Type().IsRegular() || filekind.Is(d.Name(), filekind.Code) {
 				return fs.ErrExist
 			}
 		}

@@ -12,8 +12,8 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/durable"
+	"github.com/botnode/botnode/internal/filekind"
 	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/worker/survey"
 )
 
 // This file finds the bot's files where nothing has recorded them: in the home, when the bot leaves it for a release,
@@ -34,7 +34,7 @@ func (m *Mover) findLocalChanges(v *visit, w written, seenWriting []string) erro
 	var differing []string
 	for name, file := range v.contents {
 		home := filepath.Join(m.home, name)
-		if file.Sum == "" || survey.BelongsToCode(name) || fileset.Covers(v.Replicated, name) || !exists(home) {
+		if file.Sum == "" || filekind.Is(name, filekind.Code) || fileset.Covers(v.Replicated, name) || !exists(home) {
 			continue
 		}
 		if !isReal(home) && !isReal(filepath.Join(v.dir, name)) { // the link is part of the project
@@ -72,7 +72,7 @@ func (m *Mover) localChanges(v *visit) func(name string) bool {
 	var newestCode time.Time
 	for name := range v.contents {
 		info, err := os.Lstat(filepath.Join(m.home, name))
-		isCode := survey.BelongsToCode(name) && !survey.IsBuildOutput(name)
+		isCode := filekind.Is(name, filekind.Code) && !filekind.Is(name, filekind.BuildOutput)
 		if err == nil && isCode && info.ModTime().After(newestCode) {
 			newestCode = info.ModTime()
 		}
@@ -104,7 +104,7 @@ func (m *Mover) findEarlierFiles(v *visit, w written) {
 	for _, name := range (&chooser{m, v, w}).choose() {
 		// What git tracks unchanged is something that the project has dropped since.
 		isOfThisMachine := noGit != nil || changed.covers(name)
-		if isOfThisMachine && m.mayMove(name, w) && !survey.IsInBuildFolder(name) && !w.covers(name) {
+		if isOfThisMachine && m.mayMove(name, w) && !filekind.IsFolder(name, filekind.BuildFolder) && !w.covers(name) {
 			w[name] = ""
 		}
 	}

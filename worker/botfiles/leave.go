@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"github.com/botnode/botnode/internal/durable"
+	"github.com/botnode/botnode/internal/filekind"
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/worker/files"
-	"github.com/botnode/botnode/worker/survey"
 )
 
 // This file takes the bot's files out of a release's folder, back to the home, which is the node's working directory.
@@ -147,7 +147,7 @@ func (m *Mover) findNew(v *visit, w written, folder string) (names []string, all
 			}
 			names = append(names, below...)
 			all = all && allBelow
-		case survey.BelongsToCode(name) && exists(home) && !w.covers(name):
+		case filekind.Is(name, filekind.Code) && exists(home) && !w.covers(name):
 			all = false
 		default:
 			names = append(names, name)
@@ -162,16 +162,16 @@ func (m *Mover) staysInRelease(v *visit, name string, info fs.FileInfo) bool {
 	switch {
 	case isSpecial, fileset.Covers(v.Replicated, name):
 		return true
-	case !info.Mode().IsRegular() && survey.IsDependency(info.Name()):
+	case !info.Mode().IsRegular() && filekind.IsFolder(info.Name(), filekind.Dependency):
 		return true
 	case info.Mode().Type() == fs.ModeSymlink && m.isOurLink(v, name):
 		return true
 	case info.IsDir():
 		return false
 	case v.contents.has(name):
-		return survey.BelongsToCode(name) || v.contents.isUnchanged(name, filepath.Join(v.dir, name), info)
+		return filekind.Is(name, filekind.Code) || v.contents.isUnchanged(name, filepath.Join(v.dir, name), info)
 	}
-	return survey.IsBuildOutput(name) || filepath.Ext(name) == tempSuffix
+	return filekind.Is(name, filekind.BuildOutput) || filepath.Ext(name) == tempSuffix
 }
 
 // noteWritten adds to the list of the bot's files what the program has made or changed during a visit: the names that

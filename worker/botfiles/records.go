@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/internal/durable"
+	"github.com/botnode/botnode/internal/filekind"
 	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/worker/survey"
 )
 
 // The records that this package keeps on the disk.
@@ -86,7 +86,7 @@ func (c contents) isUnchanged(name, at string, info fs.FileInfo) bool {
 
 // skipDependencies makes a walk pass over the inside of a folder such as node_modules.
 func skipDependencies(name string, info fs.FileInfo) error {
-	if info.IsDir() && survey.IsDependency(path.Base(name)) {
+	if info.IsDir() && filekind.IsFolder(path.Base(name), filekind.Dependency) {
 		return fs.SkipDir
 	}
 	return nil

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/botnode/botnode/internal/filekind"
 	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/worker/survey"
 )
 
 // maxListed bounds how many files Written returns.
@@ -81,7 +81,7 @@ func (m *Mover) Conflicts(dir string, current, next fileset.Set) (names []string
 		at, isChanged := ofTheBot[name]
 		was := current.Get(name)
 		isReplaced := was == nil || was.Sum() != file.Sum()
-		if survey.BelongsToCode(name) {
+		if filekind.Is(name, filekind.Code) {
 			at = filepath.Join(dir, name)
 			isChanged = err == nil && v.hasChangedSource(name)
 			isReplaced = true
@@ -96,7 +96,7 @@ func (m *Mover) Conflicts(dir string, current, next fileset.Set) (names []string
 // hasChangedSource reports whether the program has changed a deployed source file, such as a config.js. What a start
 // builds or installs, such as dist/bot.js or a lock file, doesn't count.
 func (v *visit) hasChangedSource(name string) bool {
-	if !fileset.IsSource(name) || survey.IsBuildOutput(name) || v.contents[name].Sum == "" {
+	if !filekind.Is(name, filekind.Source) || filekind.Is(name, filekind.BuildOutput) || v.contents[name].Sum == "" {
 		return false
 	}
 	at := filepath.Join(v.dir, name)

@@ -7,11 +7,11 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/filekind"
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/worker"
 )
@@ -23,15 +23,9 @@ const (
 	maxLentFiles = 1000
 )
 
-var (
-	// codeName matches the files of a working directory that belong to the code there, which is another version than a
-	// release's: sources, and what package managers and compilers read.
-	codeName = regexp.MustCompile(`(?i)\.([cm]?[jt]sx?|pyc?|sh|map|tsbuildinfo|lockb?|whl|tgz|tar\.gz|md)$|` +
-		`^(package(-lock)?\.json|npm-shrinkwrap\.json|pnpm-.*|(requirements|constraints).*|(pyproject|uv)\.toml|` +
-		`setup\.cfg|Pipfile|binding\.gyp|[jt]sconfig.*|\.(babel|swc|nvm)rc|\.python-version|\.pdm-python)$`)
-	// foreignName matches the files that are of no use to an install: logs, and those of git, a shell or botnode.
-	foreignName = regexp.MustCompile(`(?i)\.(log([.-].*)?|out|pid)$|_history$|^(\.git|\.?botnode)`)
-)
+// notLent are the files at the top of a working directory that an install doesn't get. They belong to the code there,
+// which is another version than the release's, or they are of no use to an install.
+const notLent = filekind.Code | filekind.Tooling | filekind.Log | filekind.Own
 
 // botFiles are the files that belong to the bot and not to a release: its settings, its secrets and its data.
 type botFiles struct {
@@ -80,7 +74,7 @@ func filesAtHome(home string, replicated, committed []string) fileset.Changes {
 	}
 	entries, _ := os.ReadDir(home)
 	for _, e := range entries[:min(len(entries), maxLentFiles)] {
-		if !codeName.MatchString(e.Name()) && !foreignName.MatchString(e.Name()) && !isProgram(home, e.Name()) {
+		if !filekind.Is(e.Name(), notLent) && !isProgram(home, e.Name()) {
 			add(e.Name())
 		}
 	}

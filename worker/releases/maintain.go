@@ -12,10 +12,10 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/internal/filekind"
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/pause"
 	"github.com/botnode/botnode/worker"
-	"github.com/botnode/botnode/worker/survey"
 )
 
 // syncAfter is how long after an install its folder is synced to the disk. By then Linux has written most of the folder
@@ -120,7 +120,7 @@ func writtenSince(dir string, since time.Time) (files []string, err error) {
 		if dependency.MatchString(name) {
 			return skip(d)
 		}
-		if !d.Type().IsRegular() || survey.IsDisposable(name) {
+		if !d.Type().IsRegular() || filekind.Is(name, filekind.Disposable) {
 			return nil
 		}
 		if newer(name) || slices.ContainsFunc(fileset.Journals(name), newer) {

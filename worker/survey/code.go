@@ -11,7 +11,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/filekind"
 )
 
 // maxCode bounds the code that is hashed, in bytes.
@@ -55,6 +55,8 @@ func (h *hashes) of(f *folder) string {
 	return fmt.Sprintf("%012x", all.Sum64()>>16)
 }
 
+func isCode(name string) bool { return filekind.Is(name, filekind.Source|filekind.Manifest) }
+
 // code returns the paths of the folder's sources and manifests, sorted. A build's output counts only if there is no
 // other source, because a node that hasn't run the bot yet may not have built it.
 func (f *folder) code() []string {
@@ -64,13 +66,14 @@ func (f *folder) code() []string {
 		if !isCode(name) || isHidden {
 			continue
 		}
-		if builtDir.MatchString(name) {
+		if filekind.Is(name, filekind.BuildFolder) {
 			built = append(built, name)
 		} else {
 			names = append(names, name)
 		}
 	}
-	if !slices.ContainsFunc(names, fileset.IsSource) {
+	isSource := func(name string) bool { return filekind.Is(name, filekind.Source) }
+	if !slices.ContainsFunc(names, isSource) {
 		names = append(names, built...)
 	}
 	slices.Sort(names)
@@ -95,7 +98,7 @@ func HasProgram(dir string, command []string) bool {
 		_, err := os.Stat(name)
 		return err == nil
 	}
-	isScript := func(name string) bool { return fileset.IsSource(name) || filepath.Ext(name) == ".sh" }
+	isScript := func(name string) bool { return filekind.Is(name, filekind.Source|filekind.Script) }
 	// If an argument names a script, that script decides. The last one is the program, since preloads come before it.
 	for _, arg := range slices.Backward(command[1:]) {
 		if !isScript(arg) {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/botnode/botnode/internal/filekind"
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/pack"
 )
@@ -61,7 +62,7 @@ func (f *folder) add(parent string, entries []fs.DirEntry) (below []string) {
 			continue
 		}
 		switch {
-		case e.IsDir() && !IsForeignFolder(e.Name()):
+		case e.IsDir() && !filekind.IsFolder(e.Name(), filekind.Foreign):
 			below = append(below, name)
 		case e.Type().IsRegular():
 			if info, err := e.Info(); err == nil {
@@ -96,30 +97,27 @@ func (f *folder) stateFile(name string) fs.FileInfo {
 func isUnreplicatedState(name string, replicated []string) bool {
 	// A draft, such as db.json.1234, is about to be renamed over a replicated file, here db.json.
 	isDraft := func(of string) bool { return path.Ext(of) != "" && strings.HasPrefix(name, of+".") }
-	return mayBeState(name) && !fileset.Covers(replicated, name) && !slices.ContainsFunc(replicated, isDraft)
+	mayBeState := !filekind.Is(name, filekind.NotState)
+	return mayBeState && !fileset.Covers(replicated, name) && !slices.ContainsFunc(replicated, isDraft)
 }
 
 // IsForeign reports whether an entry of the node's working directory has nothing to do with a running bot: it is a
 // folder of dependencies, a cache, a socket, or one of botnode's or git's own files. at is its absolute path.
 func IsForeign(at string, info fs.FileInfo) bool {
-	name := info.Name()
+	isOwn := filekind.Is(info.Name(), filekind.Own)
+	isDependency := filekind.IsFolder(info.Name(), filekind.Dependency)
 	switch info.Mode().Type() {
 	case fs.ModeDir:
-		return IsDependency(name) || isToolsOwn(name) || slices.ContainsFunc(foreignMarks, func(mark string) bool {
+		return isDependency || isOwn || slices.ContainsFunc(foreignMarks, func(mark string) bool {
 			_, err := os.Lstat(filepath.Join(at, mark))
 			return err == nil
 		})
 	case fs.ModeSymlink:
-		return IsDependency(name) || isToolsOwn(name)
+		return isDependency || isOwn
 	case 0: // a regular file
-		return isToolsOwn(name) || isOwnOutput(info) || pack.IsCredential(at, info)
+		return isOwn || isOwnOutput(info) || pack.IsCredential(at, info)
 	}
 	return true
-}
-
-// isToolsOwn reports whether a name is that of a file of botnode or of git.
-func isToolsOwn(name string) bool {
-	return strings.HasPrefix(strings.TrimPrefix(name, "."), "botnode") || name == ".git"
 }
 
 // isOwnOutput reports whether the node's own stdout or stderr is redirected to a file.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/durable"
+	"github.com/botnode/botnode/internal/filekind"
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/pack"
 )
@@ -79,8 +80,9 @@ func (s *Survey) ofReleases(current uint64, written []string) (names []string) {
 		return names
 	}
 	deployed := s.foldersOf(current)
+	isOfRelease := func(dir string) bool { return deployed[dir] || filekind.IsFolder(dir, filekind.BuildFolder) }
 	for i, name := range names {
-		for dir := path.Dir(name); dir != "." && !deployed[dir] && !IsInBuildFolder(dir); dir = path.Dir(dir) {
+		for dir := path.Dir(name); dir != "." && !isOfRelease(dir); dir = path.Dir(dir) {
 			names[i] = dir
 		}
 	}
@@ -97,7 +99,7 @@ func (s *Survey) foldersOf(number uint64) map[string]bool {
 	})
 	folders := map[string]bool{"lib": release.Build != ""} // a build may write there, as it may to dist
 	for file := range release.Set.All() {
-		if file.Kind == fileset.Folder || strings.HasPrefix(path.Base(file.Path), ".git") {
+		if file.Kind == fileset.Folder || filekind.Is(file.Path, filekind.Placeholder) {
 			continue
 		}
 		for dir := path.Dir(file.Path); dir != "."; dir = path.Dir(dir) {
@@ -166,10 +168,10 @@ func (f *folder) writtenBy(r *run, stateFile string) (sure, likely []string) {
 		if cameWithCode {
 			continue
 		}
-		switch {
-		case database.MatchString(name):
+		switch kind := filekind.Of(name); {
+		case kind.Is(filekind.Database | filekind.Journal):
 			sure = append(sure, name)
-		case !configuration.MatchString(name):
+		case !kind.Is(filekind.HandEdited):
 			likely = append(likely, name)
 		}
 	}
@@ -200,8 +202,9 @@ func (f *folder) changedSince(since time.Time) (names []string) {
 		if !written || info.Size() == 0 {
 			continue
 		}
-		isBuildOutput := builtDir.MatchString(name) && !database.MatchString(name)
-		if !isBuildOutput {
+		kind := filekind.Of(name)
+		mayBeBuilt := kind.Is(filekind.BuildFolder) && !kind.Is(filekind.Database|filekind.Journal)
+		if !mayBeBuilt {
 			names = append(names, name)
 		}
 	}
@@ -211,7 +214,7 @@ func (f *folder) changedSince(since time.Time) (names []string) {
 // codeArrivals returns the times after since at which code files were copied to the folder, in order.
 func (f *folder) codeArrivals(since time.Time) (times []time.Time) {
 	for name, info := range f.files {
-		if at := changeTime(info); at.After(since) && isCode(name) && !builtDir.MatchString(name) {
+		if at := changeTime(info); at.After(since) && isCode(name) && !filekind.Is(name, filekind.BuildFolder) {
 			times = append(times, at)
 		}
 	}

@@ -24,7 +24,7 @@ const module = "github.com/botnode/botnode"
 // matching folder counts, so discord/rest isn't discord's. Packages of one folder
 // may import each other below it.
 var ranks = map[string]int{
-	"discord": 0, "deploy": 0, "internal": 0, "admin/internal": 0,
+	"discord": 0, "deploy": 0, "internal": 0, "admin/internal": 0, "worker/addon": 0,
 	"cache": 1, "transport": 1, "membership": 1, "trust": 1, "admin/api": 1,
 	"fsm": 2, "discord/gateway": 2, "discord/rest": 2, "consensus/store": 2,
 	"internal/author/cacheview": 2, "internal/metrics": 2, "internal/testkit/rafttest": 2,

@@ -22,9 +22,10 @@ var nodeParts = []string{
 }
 
 // isHelper is true for the packages of internal that know nothing of nodes, shards or the replicated state.
+// worker/addon is one too: it has only a list of names, which must lie beside the add-ons.
 func isHelper(pkg string) bool {
 	others := []string{"internal/author", "internal/metrics", "internal/process", testkit}
-	return under(pkg, "internal") && !inAny(pkg, others)
+	return (under(pkg, "internal") && !inAny(pkg, others)) || pkg == "worker/addon"
 }
 
 // TestPackagesSayIfTheyAreNotAPI checks the first line of each package that another module can import.

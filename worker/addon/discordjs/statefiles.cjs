@@ -41,7 +41,8 @@ function readRules() {
   /** @type {Record<string, string[]>} */
   const expressions = {};
   for (const line of fs.readFileSync(path.join(__dirname, '../notstate.txt'), 'utf8').split('\n')) {
-    const [kind, ...patterns] = line.trim().split(/ +/);
+    const [first, ...patterns] = line.trim().split(/ +/);
+    const [kind] = first.split(':');
     if (!kind || kind.startsWith('#')) continue;
     expressions[kind] ??= [];
     expressions[kind].push(...patterns.map(toExpression));

@@ -36,7 +36,8 @@ def _read_rules() -> dict[str, list[list[str]]]:
     with open(os.path.join(addons, "notstate.txt"), "rb") as file:
         for line in file.read().decode().splitlines():
             if line and not line.startswith("#"):
-                kind, *patterns = line.split()
+                first, *patterns = line.split()
+                kind = first.partition(":")[0]
                 rules.setdefault(kind, []).extend(pattern.split("*") for pattern in patterns)
     return rules
 

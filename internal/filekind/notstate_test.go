@@ -1,4 +1,4 @@
-package survey
+package filekind
 
 import (
 	"maps"
@@ -14,6 +14,7 @@ var insideTheFolder = map[string]bool{
 	"xp.json": true, "data/bot.db": true, "data/bot.db-wal": true, ".data/sqlite.db": true, "config.json": true,
 	"requirements.json": true, "mod.log.json": true, "world.map": true, "saves.zip": true, "tmp": true,
 	"catalogs/a.json": true, "dist/bot.db": true, "123.json": true,
+	"channel-lock.json": true, "mod-audit.json": true, "botnodes.json": true,
 
 	"bot.js": false, "cogs/a.py": false, "start.sh": false, "a.node": false, "a.so": false, "dist/a.js.map": false,
 	"package.json": false, "package-lock.json": false, "requirements-dev.txt": false, "Pipfile": false,
@@ -22,6 +23,7 @@ var insideTheFolder = map[string]bool{
 	".env": false, ".env.local": false, "README.md": false, "xp.json~": false, ".botnode-files": false,
 	"logs/a.json": false, "a/cache/b/c.json": false, ".git/HEAD": false, "botnode-aside/a.db": false,
 	"node_modules/a/a.db": false, "env/lib/site-packages/a.json": false, "bot.egg-info/a": false,
+	".5f3a-audit.json": false, "botnode.yaml": false, "bun.lockb": false, "tsconfig.json": false,
 }
 
 // outsideTheFolder has absolute paths, which only the add-ons see.
@@ -32,19 +34,21 @@ var outsideTheFolder = map[string]bool{
 	"/proc/self/status": false, "/dev/null": false, "/dev/urandom": false, "/dev/stdout": false,
 }
 
-// TestMayBeState checks that the survey and both add-ons read notstate.txt in the same way.
+// TestMayBeState checks that this package and both add-ons read notstate.txt in the same way.
 func TestMayBeState(t *testing.T) {
 	for name, want := range insideTheFolder {
-		if got := mayBeState(name); got != want {
-			t.Errorf("mayBeState(%q) = %v", name, got)
+		if got := !Is(name, NotState); got != want {
+			t.Errorf("%q may be state: %v", name, got)
 		}
-		if want && IsDisposable(name) {
+		if want && Is(name, Disposable) {
 			t.Errorf("%q may be state, but is disposable", name)
 		}
 	}
 
-	addons, err := filepath.Abs("../addon")
-	must(t, err)
+	addons, err := filepath.Abs("../../worker/addon")
+	if err != nil {
+		t.Fatal(err)
+	}
 	all := maps.Clone(insideTheFolder)
 	maps.Copy(all, outsideTheFolder)
 	names := slices.Sorted(maps.Keys(all))
