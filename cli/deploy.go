@@ -99,7 +99,8 @@ func (a deployCommands) deploy() *cobra.Command {
 		"send ignored files such as .env and config.json as replicated files, unless the cluster has them; "+
 			"=false says no (default: a first deploy asks)")
 	fs.BoolVar(&o.LeaveFiles, "leave-files", false,
-		"replace files that the bot has changed with the release's, and move the bot's to botnode-aside")
+		"replace files that the bot has changed with the release's, and move the bot's to botnode-aside; "+
+			"also allows the release to move or remove such files")
 	watch := fs.Duration("watch", 0, "how long to watch the release for crashes, at most until its trial ends")
 	addWaitFlags(fs)
 	return a.deploying(c, func(ctx context.Context, n *anyNode, args []string) (any, error) {
@@ -145,6 +146,9 @@ func (a deployCommands) deploy() *cobra.Command {
 // deploy reads a bot's folder, completes the plan, and only then sends the secrets and the release.
 func (r *rollout) deploy(ctx context.Context, from pack.Options, plan *deployPlan) error {
 	base, err := r.pack(ctx, from)
+	if err == nil {
+		err = r.checkMoves(ctx, &base, plan.options)
+	}
 	if err == nil {
 		plan.packed = r.packed
 		err = plan.decide(ctx)

@@ -40,7 +40,10 @@ var (
 	folderLines = map[string]Kind{"dependencies": Dependency | Foreign, "foreign": Foreign, "scratch": 0}
 )
 
-var rules = sync.OnceValue(func() (r struct{ files, folders, notForeign patterns }) {
+type ruleSet struct{ files, folders, notForeign patterns }
+
+var rules = sync.OnceValue(func() *ruleSet {
+	r := new(ruleSet)
 	for kind, words := range fileNames {
 		r.files.add(kind, words)
 	}
@@ -71,20 +74,28 @@ type pattern struct {
 	kind  Kind
 }
 
-type patterns []pattern
+// patterns are sorted by their last byte, so that a name is compared with few of them. A take-over may ask for the
+// kinds of thousands of files.
+type patterns [256][]pattern
 
 func (ps *patterns) add(kind Kind, words string) {
 	for word := range strings.FieldsSeq(words) {
-		*ps = append(*ps, pattern{strings.Split(word, "*"), kind})
+		last := word[len(word)-1]
+		ps[last] = append(ps[last], pattern{strings.Split(word, "*"), kind})
 	}
 }
 
 // match returns the kinds of all patterns that match a name in lower case.
-func (ps patterns) match(name string) (k Kind) {
+func (ps *patterns) match(name string) (k Kind) {
+	if name == "" {
+		return 0
+	}
 	name = strings.Map(digitToZero, name)
-	for _, p := range ps {
-		if p.matches(name) {
-			k |= p.kind
+	for _, last := range []byte{name[len(name)-1], '*'} {
+		for _, p := range ps[last] {
+			if p.matches(name) {
+				k |= p.kind
+			}
 		}
 	}
 	return k

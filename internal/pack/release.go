@@ -50,6 +50,8 @@ type Packed struct {
 	Written []string
 	// Notes are further things that the user should know, such as why files that git tracks may be missing.
 	Notes []string
+
+	ignores *ignores
 }
 
 // Release reads a bot's code, without what git ignores and what is never deployed, such as secrets. Even after an
@@ -86,8 +88,7 @@ func (r *Packed) local(name string) string { return filepath.Join(r.Dir, filepat
 // packer walks a bot's folder, and collects the files of a release.
 type packer struct {
 	*Packed
-	token   fs.FileInfo // of TokenFile, or nil
-	ignores *ignores
+	token   fs.FileInfo     // of TokenFile, or nil
 	tracked map[string]bool // the files that git tracks, and the folders above them
 	budget  filetar.Budget
 	files   fileset.Changes

@@ -123,7 +123,8 @@ func TestATrackedFileThatTheBotHasChanged(t *testing.T) {
 	first := b.install("giveaways.json=seed" + code)
 	conflicts := func(next, want string) {
 		t.Helper()
-		b.same("conflicts with "+next, b.m.Conflicts(first, b.releases[1], setOf(next)), want)
+		replaced, _ := b.m.Conflicts(first, b.releases[1], setOf(next))
+		b.same("conflicts with "+next, replaced, want)
 	}
 	end := b.start(1)
 	b.write(first, "giveaways.json=five new.json=n words.json=w dist/a.js=built package-lock.json=changed")
@@ -136,6 +137,7 @@ func TestATrackedFileThatTheBotHasChanged(t *testing.T) {
 	}
 	b.write(first, "config.js=changed")
 	conflicts(code, "config.js")
+	conflicts("other.js=c", "config.js")
 	b.hasAside("giveaways.json=seed")
 
 	second := b.install("giveaways.json=seed")

@@ -63,35 +63,50 @@ func (v *visit) wasOnlyRead(at string) bool {
 	return err == nil && !info.ModTime().After(v.Began) && !hasFilledJournal(at)
 }
 
-// Conflicts returns the files that the bot has changed, and that a deploy would replace. current are the files of the
-// release that is installed in dir, and next those of the new release. Replicated paths never conflict, since no
-// release replaces them.
+// Conflicts returns the files that the bot has changed, and that a deploy would replace, or that the new release no
+// longer has. current are the files of the release that is installed in dir, and next those of the new release.
+// Replicated paths never conflict, since no release has them.
 //
-// As with git, a file conflicts if the new release changes it too. Code is the exception: no release takes it over from
-// another, so the bot's change would be lost even if the new release leaves that file as it was.
-func (m *Mover) Conflicts(dir string, current, next fileset.Set) (names []string) {
+// As with git, a file conflicts if the new release changes or removes it. Code is the exception: no release takes it
+// over from another, so it counts as replaced even if the new release leaves that file as it was.
+func (m *Mover) Conflicts(dir string, current, next fileset.Set) (replaced, removed []string) {
 	replicated := m.replicated()
 	ofTheBot := m.locateWritten()
 	v, err := loadVisit(dir)
-	for file := range next.All() {
-		name := file.Path
-		if file.Kind > fileset.Executable || fileset.Covers(replicated, name) {
-			continue
-		}
-		at, isChanged := ofTheBot[name]
-		was := current.Get(name)
-		isReplaced := was == nil || was.Sum() != file.Sum()
-		if filekind.Is(name, filekind.Code) {
-			at = filepath.Join(dir, name)
-			isChanged = err == nil && v.hasChangedSource(name)
-			isReplaced = true
-		}
-		if isChanged && isReplaced && sumOf(at) != file.Sum().String() {
-			names = append(names, name)
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(current.Paths(), next.Paths())))) {
+		was, now := regularFile(current, name), regularFile(next, name)
+		kind := filekind.Of(name)
+		at, isWritten := ofTheBot[name]
+		switch {
+		case fileset.Covers(replicated, name):
+		case kind.Is(filekind.Code):
+			if err == nil && v.hasChangedSource(name) && !isAt(now, filepath.Join(dir, name)) {
+				replaced = append(replaced, name)
+			}
+		case !isWritten:
+		case now != nil:
+			if (was == nil || was.Sum() != now.Sum()) && !isAt(now, at) {
+				replaced = append(replaced, name)
+			}
+		case was != nil && !kind.Is(filekind.Disposable) && !isJournal(at):
+			if !isAt(was, at) || hasFilledJournal(at) {
+				removed = append(removed, name)
+			}
 		}
 	}
-	return names
+	return replaced, removed
 }
+
+// regularFile returns a file of a release, or nil if that has a folder, a link or nothing under the name.
+func regularFile(release fileset.Set, name string) *fileset.File {
+	if file := release.Get(name); file != nil && file.Kind <= fileset.Executable {
+		return file
+	}
+	return nil
+}
+
+// isAt reports whether a location has the contents of a release's file, which may be nil.
+func isAt(file *fileset.File, at string) bool { return file != nil && sumOf(at) == file.Sum().String() }
 
 // hasChangedSource reports whether the program has changed a deployed source file, such as a config.js. What a start
 // builds or installs, such as dist/bot.js or a lock file, doesn't count.
