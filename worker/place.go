@@ -39,6 +39,8 @@ type Place struct {
 	// Part and Spreads are those of the node's link.OpStart.
 	Part    *link.Part
 	Spreads bool
+	// Overlap is link.Settings.Overlap, as it is in force at the start.
+	Overlap bool
 	// IsExec says that the place is for an operator's command, which may share it with a copy.
 	IsExec bool
 	// Hide removes the program's own secrets from the lines that say why the copy has ended. May be nil.
@@ -88,6 +90,7 @@ func (EmptyRun) Close(context.Context, bool) {}
 
 // prepare has the keeper open the place of a copy. The caller closes the result, even after an error.
 func (s *Supervisor) prepare(ctx context.Context, at *Place) (_ Run, err error) {
+	at.Overlap = s.o.Settings.Overlap
 	if s.o.Dir != "" {
 		// The links are resolved now, so that a copy stays in its folder if somebody points a link at newer code.
 		if at.Dir, err = filepath.EvalSymlinks(s.o.Dir); err != nil {

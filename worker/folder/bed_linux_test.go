@@ -168,7 +168,7 @@ func (b *bed) rollBack(release uint64) {
 // place returns the place of the next copy, as the supervisor has it before Open.
 func (b *bed) place() *worker.Place {
 	replicated := worker.ReplicatedPaths(b.cluster, &b.settings)
-	return &worker.Place{Release: b.releases().Current, Dir: b.home, Files: replicated}
+	return &worker.Place{Release: b.releases().Current, Dir: b.home, Files: replicated, Overlap: b.settings.Overlap}
 }
 
 // start opens the folder for a copy that then serves. It returns the copy's folder, and the function that ends it.

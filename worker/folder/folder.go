@@ -56,6 +56,9 @@ type Folder struct {
 	mover *botfiles.Mover
 	runs  []*run        // those that have the bot's files; none on a node that accepts no deploys
 	ended chan struct{} // is closed and replaced when one of runs has ended
+	// overlap is Place.Overlap of the program that has started when none was running. It has decided whether files were
+	// moved, so it holds until all programs have ended, even if the bot's setting changes.
+	overlap bool
 }
 
 // New takes charge of a worker's folder. It makes itself the worker's Keeper, and adds to the worker's Settings what

@@ -131,7 +131,6 @@ func TestWhoWaitsForARunningCopy(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := newBed(t, "bot.js=0")
 			b.settings.Overlap = tt.overlap
-			b.restart()
 			b.deploy("bot.js=1")
 			_, end := b.start()
 			open := func(patience time.Duration) error {
@@ -156,6 +155,28 @@ func TestWhoWaitsForARunningCopy(t *testing.T) {
 			b.must(<-opened)
 		})
 	}
+}
+
+// The cluster lets the old copy's setting decide whether its successor starts beside it.
+func TestOverlapChangesWhileTheNodeRuns(t *testing.T) {
+	b := newBed(t, "bot.js=0 .env=e")
+	b.deploy("bot.js=1")
+	dir, end := b.start()
+	b.has(dir, "bot.js=1 .env=e")
+	end()
+
+	b.settings.Overlap = true
+	dir, end = b.start()
+	b.has(dir, "bot.js=1 .env@=e")
+
+	b.settings.Overlap = false
+	b.deploy("bot.js=2")
+	dir, endSecond := b.start()
+	b.has(dir, "bot.js=2 .env@=e")
+	end()
+	endSecond()
+	dir, _ = b.start()
+	b.has(dir, "bot.js=2 .env=e")
 }
 
 // worker/botfiles tests a crash at each step of a move.

@@ -66,11 +66,14 @@ func (r *run) Close(ctx context.Context, killed bool) {
 
 // moveIn gives a program the bot's files, as soon as the other programs allow that.
 func (f *Folder) moveIn(ctx context.Context, r *run) error {
-	start := botfiles.Start{SeenWriting: f.survey.SeenWriting(), IsAlone: !f.releasesMayMeet(r.at)}
+	seenWriting := f.survey.SeenWriting()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if err := f.awaitTurn(ctx, r.at); err != nil {
 		return err
+	}
+	if len(f.runs) == 0 {
+		f.overlap = r.at.Overlap
 	}
 	served := f.installer.Served()
 	if r.at.Release != 0 {
@@ -78,7 +81,7 @@ func (f *Folder) moveIn(ctx context.Context, r *run) error {
 	}
 	err := f.mover.Adopt(served)
 	if err == nil {
-		err = f.mover.Enter(r.at, start)
+		err = f.mover.Enter(r.at, botfiles.Start{SeenWriting: seenWriting, IsAlone: !f.releasesMayMeet(r.at)})
 	}
 	if err != nil {
 		return fmt.Errorf("can't give release %d the bot's files: %w", r.at.Release, err)
@@ -128,7 +131,8 @@ func (f *Folder) awaitTurn(ctx context.Context, at *worker.Place) error {
 func (f *Folder) mayJoin(at *worker.Place) bool {
 	isInTheWay := func(other *run) bool {
 		sharesFolder := other.at.Release == at.Release && (at.Release == 0 || other.at.Dir == at.Dir)
-		copiesMeet := !at.IsExec && at.Part == nil && !other.at.IsExec
+		// A copy with an overlap will meet its successor, so it mustn't take over files that were moved for an exec.
+		copiesMeet := !at.IsExec && at.Part == nil && (!other.at.IsExec || at.Overlap)
 		return !sharesFolder || copiesMeet
 	}
 	return f.releasesMayMeet(at) || !slices.ContainsFunc(f.runs, isInTheWay)
@@ -138,5 +142,5 @@ func (f *Folder) mayJoin(at *worker.Place) bool {
 // are deployed one after the other, unless they have replicated files.
 func (f *Folder) releasesMayMeet(at *worker.Place) bool {
 	isSpread := at.Part != nil || at.Spreads
-	return f.worker.Settings.Overlap || (isSpread && len(at.Files) == 0)
+	return f.overlap || (isSpread && len(at.Files) == 0)
 }
