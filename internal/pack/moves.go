@@ -25,14 +25,16 @@ type Move struct {
 var plainPath = regexp.MustCompile(`^[\w.][\w./+@-]*$`)
 
 // CopyCommand returns a shell command for --migrate that copies the bot's data to its new paths. The command has no
-// single quote, and leaves the old files for a rollback. It is "" if a path would need quotes.
+// single quote, and leaves the old files for a rollback. It is "" if a path would need quotes, or if two moves
+// have one target.
 func CopyCommand(moves []Move) string {
 	var commands []string
-	for _, m := range moves {
+	for i, m := range moves {
+		isAmbiguous := slices.ContainsFunc(moves[:i], func(other Move) bool { return other.To == m.To })
 		// cat and readlink are for the paths that are symbolic links in a release.
 		format := "cat %s > %s"
 		switch {
-		case !plainPath.MatchString(m.From) || !plainPath.MatchString(m.To):
+		case isAmbiguous, !plainPath.MatchString(m.From), !plainPath.MatchString(m.To):
 			return ""
 		case m.IsFolder:
 			format = "cp -RL %s/. %s"

@@ -35,6 +35,7 @@ func TestReplicatedMoves(t *testing.T) {
 		"git mv data src":                     "[{data src/data true}]",
 		"git mv data/a.json .":                "[{data/a.json a.json false}]",
 		"git mv data/* src && rm -rf data":    "[{data/a.json src/a.json false} {data/b.json src/b.json false}]",
+		"touch src/xp.json":                   "[]",
 		"git mv src lib":                      "[]",
 		"git rm warns.json":                   "[]",
 		"git rm --cached warns.json" + ignore: "[]",
@@ -44,11 +45,18 @@ func TestReplicatedMoves(t *testing.T) {
 		"git rm warns.json && echo {} > src/warns.json" + ignore: "[]",
 	} {
 		shell(t, dir, "git reset -q --hard && git clean -qfdx && "+script)
-		r := packed(t, Options{Dir: dir, Replicated: []string{"data", "warns.json"}})
+		r := packed(t, Options{Dir: dir, Replicated: []string{"data", "warns.json", "xp.json"}})
 		if got := fmt.Sprint(r.ReplicatedMoves(t.Context(), commit, []string{"src/bot.js"})); got != want {
 			t.Errorf("%s: got %s, want %s", script, got, want)
 		}
 	}
+}
+
+func TestReplicatedMovesWithoutHistory(t *testing.T) {
+	dir := folder(t, "bot.js", ".gitignore=/config.json", "db/warns.json", "db/config.json", "db/xp.json", "old/a.json")
+	r := packed(t, Options{Dir: dir, Replicated: []string{"a.json", "config.json", "warns.json"}})
+	moves := r.ReplicatedMoves(t.Context(), "5f3a5f3a5f3a", []string{"bot.js", "old/a.json"})
+	wantText(t, fmt.Sprint(moves), "[{warns.json db/warns.json false}]")
 }
 
 func TestCopyCommand(t *testing.T) {
@@ -71,6 +79,7 @@ func TestCopyCommand(t *testing.T) {
 		}
 	}
 	wantText(t, CopyCommand([]Move{{From: "a b.json", To: "c.json"}}), "")
+	wantText(t, CopyCommand([]Move{{From: "a/x", To: "x"}, {From: "b/x", To: "x"}}), "")
 }
 
 func TestMentions(t *testing.T) {

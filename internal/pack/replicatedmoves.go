@@ -5,14 +5,17 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"strings"
 
 	"github.com/botnode/botnode/internal/filekind"
 	"github.com/botnode/botnode/internal/fileset"
 )
 
-// commitForm matches what Commit returns. Its group is git's name of the commit.
-var commitForm = regexp.MustCompile(`^([0-9a-f]+)(-dirty)?$`)
+var (
+	// commitForm matches what Commit returns. Its group is git's name of the commit.
+	commitForm = regexp.MustCompile(`^([0-9a-f]+)(-dirty)?$`)
+	// gitChange matches a deleted path, or the two paths of a rename, in the output of `git diff -z --name-status`.
+	gitChange = regexp.MustCompile(`D\x00([^\x00]+)\x00|R\d*\x00([^\x00]+)\x00([^\x00]+)\x00`)
+)
 
 // ReplicatedMoves returns the replicated files and folders that the bot's folder has at other paths than it had for the
 // current release. No node can notice those, since a release has nothing at a replicated path. commit and current are
@@ -21,7 +24,11 @@ func (r *Packed) ReplicatedMoves(ctx context.Context, commit string, current []s
 	if len(r.Replicated) == 0 {
 		return nil
 	}
-	for _, m := range slices.Concat(r.renamesSince(ctx, commit), r.namesakes(current)) {
+	renames, deleted, isKnown := r.changesSince(ctx, commit)
+	if !isKnown {
+		deleted = r.Replicated
+	}
+	for _, m := range slices.Concat(renames, r.namesakes(deleted, current)) {
 		// The bot goes on using a file that was only taken out of git, and that has left a warns.example.json behind.
 		leftTemplate := r.ignores.match(m.From, false) && path.Base(m.From) != path.Base(m.To)
 		isGone := fileset.Covers(r.Replicated, m.From) && !exists(r.local(m.From))
@@ -36,25 +43,27 @@ func (r *Packed) ReplicatedMoves(ctx context.Context, commit string, current []s
 	return moves
 }
 
-// renamesSince asks git which files of the bot's folder have other paths than in a commit.
-func (r *Packed) renamesSince(ctx context.Context, commit string) (moves []Move) {
+// changesSince asks git which files of a commit the bot's folder has at other paths, and which it lacks. isKnown is
+// false without a repository, and in a clone that lacks the commit.
+func (r *Packed) changesSince(ctx context.Context, commit string) (renames []Move, deleted []string, isKnown bool) {
 	m := commitForm.FindStringSubmatch(commit)
 	if m == nil {
-		return nil
+		return nil, nil, false
 	}
-	// This fails without a repository, and in a clone that lacks the commit.
-	out, _ := runGit(ctx, r.Dir, "diff", "-z", "--relative", "--name-status", "-M", "--diff-filter=R", m[1], "--")
-	for rename := range slices.Chunk(strings.Split(out, "\x00"), 3) { // a score and two paths
-		if len(rename) == 3 {
-			moves = append(moves, Move{From: rename[1], To: rename[2]})
+	out, err := runGit(ctx, r.Dir, "diff", "-z", "--relative", "--name-status", "-M", "--diff-filter=DR", m[1], "--")
+	for _, change := range gitChange.FindAllStringSubmatch(out, -1) {
+		if change[1] != "" {
+			deleted = append(deleted, change[1])
+		} else {
+			renames = append(renames, Move{From: change[2], To: change[3]})
 		}
 	}
-	return moves
+	return renames, deleted, err == nil
 }
 
-// namesakes finds moves that git doesn't know of: it pairs each replicated path that git doesn't ignore with a file of
-// the same name that is new in the release.
-func (r *Packed) namesakes(current []string) (moves []Move) {
+// namesakes finds the moves that git doesn't see as such: it pairs each deleted path that git doesn't ignore with a
+// file of the same name that is new in the release.
+func (r *Packed) namesakes(deleted, current []string) (moves []Move) {
 	current = slices.Sorted(slices.Values(current))
 	var added []string
 	for f := range r.Set.All() {
@@ -62,9 +71,9 @@ func (r *Packed) namesakes(current []string) (moves []Move) {
 			added = append(added, f.Path)
 		}
 	}
-	for _, root := range r.Replicated {
-		if to := Namesake(root, added); to != "" && !r.ignores.match(root, false) {
-			moves = append(moves, Move{From: root, To: to})
+	for _, name := range deleted {
+		if to := Namesake(name, added); to != "" && !r.ignores.match(name, false) {
+			moves = append(moves, Move{From: name, To: to})
 		}
 	}
 	return moves

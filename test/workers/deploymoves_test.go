@@ -40,7 +40,7 @@ func (p *project) followsCure() {
 		p.OK(p.living(), strings.Fields(adds[1])...)
 		p.run(exitRefused, "deploy")
 	}
-	if out := p.run(0, "deploy", "--migrate", migrates[1]); strings.Contains(out, "files put") {
+	if out := p.run(0, "deploy", "--migrate", migrates[1]); strings.Contains(out, "doesn't have it yet") {
 		p.T.Errorf("the deploy advises to replace the data:\n%s", out)
 	}
 }
