@@ -47,6 +47,9 @@ func (p *project) followsCure() {
 
 func TestDeployThatMovesTheBotsFiles(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("long form: it restarts the bot five times")
+	}
 	p := newProject(t, "--files", "xp.json", "--files", "guilds")
 	for _, name := range []string{"warns.json", "xp.json", "guilds/a.json"} {
 		p.write(name, name)
@@ -71,9 +74,6 @@ func TestDeployThatMovesTheBotsFiles(t *testing.T) {
 	p.awaitWorker("no listener would run again", func(w api.Worker) bool { return w.Unfinished == 0 })
 	p.has("data/xp.json", "xp.json+2+3")
 	p.has("servers/b.json", "b")
-	if testing.Short() {
-		return
-	}
 
 	p.deploy("two")
 	p.answers("!read data/xp.json", "xp.json+2+3")

@@ -92,8 +92,8 @@ func (in *Installer) attempt(j *job) {
 	}
 }
 
-// refuses reports whether a deploy has to be refused because of files that the bot has changed. If so, it
-// records the refusal in the job's progress. A rollback to an older release is never refused, and neither is a deploy
+// refuses reports whether a deploy has to be refused because of files that the bot has changed. If so, it records the
+// refusal in the job's progress. A rollback to an older release is never refused, and neither is a deploy
 // with --leave-files, or the first one, since nothing shows whether that changes a file.
 func (in *Installer) refuses(j *job) bool {
 	r := &j.release
