@@ -117,7 +117,8 @@ const (
 	KindReportDisk Kind = 59
 
 	// A worker's environment variables.
-	KindChangeEnv Kind = 56
+	KindChangeEnv     Kind = 56
+	KindSetPlainNames Kind = 108
 
 	// The parts of a worker.
 	KindLaunchPart  Kind = 57
@@ -239,7 +240,8 @@ var table = map[Kind]func() Command{
 
 	KindReportDisk: func() Command { return new(ReportDisk) },
 
-	KindChangeEnv: func() Command { return new(ChangeEnv) },
+	KindChangeEnv:     func() Command { return new(ChangeEnv) },
+	KindSetPlainNames: func() Command { return new(SetPlainNames) },
 
 	KindLaunchPart:  func() Command { return new(LaunchPart) },
 	KindJudgeCanary: func() Command { return new(JudgeCanary) },

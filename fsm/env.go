@@ -21,7 +21,10 @@ const (
 // Env are the environment variables that operators have set for a bot's worker. Their values are secrets.
 type Env struct {
 	// Rev counts the changes.
-	Rev    uint64
+	Rev uint64
+	// Plain are the names whose values aren't secrets, be they variables or in a .env file. They are in order, and are
+	// never changed in place.
+	Plain  []string
 	byName map[string]EnvVariable // never changed in place
 }
 
@@ -87,6 +90,8 @@ func (e *Env) obstacle(n *WorkerNode) (ObstacleKind, string) {
 	return NoObstacle, ""
 }
 
+var envConflict = Result{Code: Conflict, Msg: "the variables were changed at the same time; try again"}
+
 // ChangeEnv sets and removes environment variables of a bot's worker. If it restarts the worker, the result's Version
 // identifies the restart, as that of RestartConsumer does.
 //
@@ -132,9 +137,10 @@ func (c *ChangeEnv) apply(s *State) Result {
 		isRepeat := b.Env.Rev > c.Rev && maps.Equal(next, b.Env.byName)
 		if !isRepeat {
 			if b.Env.Rev != c.Rev {
-				return Result{Code: Conflict, Msg: "the variables were changed at the same time; try again"}
+				return envConflict
 			}
-			b.Env = Env{Rev: c.Rev + 1, byName: next}
+			b.Env.Rev++
+			b.Env.byName = next
 		}
 		if worker == nil || !c.Restart || worker.Stop.InForce {
 			return Result{}

@@ -79,3 +79,28 @@ func TestStrippingEventsKeepsTheEnv(t *testing.T) {
 		t.Errorf("the variables are %q", got)
 	}
 }
+
+func TestPlainNames(t *testing.T) {
+	b := envBench(t)
+	want := func(names ...string) {
+		t.Helper()
+		b.throughSnapshot()
+		if got := b.bot().Env.Plain; !slices.Equal(got, names) {
+			t.Fatalf("the plain names are %q, want %q", got, names)
+		}
+	}
+	before := b.worker().Version
+	first := &SetPlainNames{Bot: testBot, Names: []string{"B", "A", "B"}}
+	b.must(first, first)
+	want("A", "B")
+	if b.worker().Version != before {
+		t.Error("the worker is restarted")
+	}
+	b.must(b.setEnv("KEY", "one"))
+	want("A", "B")
+	b.wantCode(Refused, &SetPlainNames{Bot: testBot, Rev: 2, Names: []string{"A=1"}})
+	b.must(&SetPlainNames{Bot: testBot, Rev: 2})
+	b.wantCode(Conflict, first)
+	want()
+	b.wantEnv("KEY=one")
+}

@@ -34,6 +34,7 @@ const (
 	extensionInterruptions uint64 = 25
 	extensionFullDisks     uint64 = 26
 	extensionLastRestarts  uint64 = 27
+	extensionPlainNames    uint64 = 30
 )
 
 // extensions lists the state's extensions by number.
@@ -66,6 +67,7 @@ func (s *State) extensions() []extension {
 		{extensionInterruptions, s.anyInterruptions(), s.encodeInterruptions, s.decodeInterruptions},
 		{extensionFullDisks, s.anyDiskFacts(), s.encodeFullDisks, s.decodeFullDisks},
 		{extensionLastRestarts, s.anyLastRestart(), s.encodeLastRestarts, s.decodeLastRestarts},
+		{extensionPlainNames, s.anyPlainNames(), s.encodePlainNames, s.decodePlainNames},
 	}
 }
 

@@ -133,6 +133,7 @@ func samples() map[Kind]Command {
 		KindReportDisk:       &ReportDisk{Bot: "b", Node: joe, IsFull: true},
 		KindReportFileLimits: &ReportFileLimits{Bot: "b", Node: joe, FileLimits: FileLimits{"u", dataPaths}},
 		KindChangeEnv:        &ChangeEnv{"b", 1, []EnvVariable{{"A", "v", "ci", 2}}, []string{"B"}, true, 3},
+		KindSetPlainNames:    &SetPlainNames{"b", 1, []string{"A", "B"}},
 		KindStartExec:        &StartExec{ExecRef{"b", 7, joe}, true},
 		KindBeginMigration:   &BeginMigration{ExecRef{"b", 7, joe}},
 		KindEndExec:          &EndExec{ExecRef{"b", 7, joe}, "why"},

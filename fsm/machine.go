@@ -233,7 +233,7 @@ func retainsBytes(cmd Command) bool {
 		*ReportErrors:
 		return false
 	case *SetUpWorker, *ReportFolder, *ReportInstall, *WriteFiles, *ClaimFiles, *ResetFiles, *Rollback, *EndTrial,
-		*ChangePaths, *ReportFileLimits, *ReportDisk, *ChangeEnv, *LaunchPart, *JudgeCanary:
+		*ChangePaths, *ReportFileLimits, *ReportDisk, *ChangeEnv, *SetPlainNames, *LaunchPart, *JudgeCanary:
 		return false
 	case *Done:
 		return len(cmd.Writes) > 0

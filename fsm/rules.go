@@ -60,7 +60,8 @@ var rulesOf = map[Kind]uint64{
 
 	KindReportErrors: rulesErrors,
 
-	KindChangeEnv: rulesEnv,
+	KindChangeEnv:     rulesEnv,
+	KindSetPlainNames: rulesPlainNames,
 
 	KindLaunchPart:  RulesParts,
 	KindJudgeCanary: RulesParts,
@@ -166,6 +167,7 @@ const (
 	rulesPutOnTrial   = 9 // a put of files doesn't end the trial of a release that has crashed
 
 	rulesFullDisk       = 10 // a worker avoids the nodes whose disks are full
+	rulesPlainNames     = 10 // the values of some names aren't hidden in a worker's output
 	rulesLastingCanary  = 10 // a canary outlasts a stop of the worker, and the next deploy cancels its release
 	rulesRelaunch       = 10 // a part that a manager asks for again waits for the offers of all supervisors
 	rulesLastingRestart = 10 // a rollback doesn't call off a restart that is due
