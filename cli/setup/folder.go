@@ -12,12 +12,10 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/configfile"
-	"github.com/botnode/botnode/internal/envfile"
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/filekind"
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/pack"
-	"github.com/botnode/botnode/worker/link"
 	"github.com/botnode/botnode/worker/releases"
 	"github.com/botnode/botnode/worker/survey"
 )
@@ -34,9 +32,8 @@ type botFolder struct {
 
 	source source   // has the data and the secrets
 	data   []string // the paths to replicate; the source may lack some
-	// secretFiles are replicated too. The variables are those of a .env that isn't among them.
+	// secretFiles are replicated too.
 	secretFiles []string
-	variables   map[string]string
 
 	// serverToken and rivals are the bot's token and its processes on the old server.
 	serverToken string
@@ -78,7 +75,10 @@ func readBotFolder(ctx context.Context, o *Options) (b *botFolder, err error) {
 		b.data = proposeData(files, packed.Set, b.secretFiles)
 	}
 	b.data = fileset.Roots(b.data)
-	return b, b.readSecrets(ctx, o, packed.Set)
+	if o.From == nil {
+		return b, nil
+	}
+	return b, b.findServerToken(ctx)
 }
 
 // readCode finds out what a deploy would send, and what that needs. It returns nil if the folder can't be packed.
@@ -126,20 +126,11 @@ func secretsAmong(files []string, packed *pack.Packed) []string {
 // tokenCandidate matches the words of a file that may be a Discord token.
 var tokenCandidate = regexp.MustCompile(`[\w.-]{50,}`)
 
-// readSecrets turns .env into variables where that is safe, and looks for the token of the old server.
-func (b *botFolder) readSecrets(ctx context.Context, o *Options, code fileset.Set) error {
+// findServerToken looks for the bot's token in the secrets of the old server.
+func (b *botFolder) findServerToken(ctx context.Context) error {
 	set, err := b.source.load(ctx, b.secretFiles)
 	if err != nil {
 		return err
-	}
-	if set.Get(dotEnv) != nil && !fileset.Covers(b.data, dotEnv) && !needsEnvFile(code, o.Command) {
-		if variables, ok := variablesOf(textOf(set, dotEnv)); ok {
-			b.variables = variables
-			b.secretFiles = slices.DeleteFunc(b.secretFiles, func(name string) bool { return name == dotEnv })
-		}
-	}
-	if o.From == nil {
-		return nil
 	}
 	tokens := map[string]bool{}
 	for f := range set.All() {
@@ -155,34 +146,15 @@ func (b *botFolder) readSecrets(ctx context.Context, o *Options, code fileset.Se
 	return nil
 }
 
-// readsEnvFile matches the ways to load .env that fail without the file, or that ignore the environment.
-var readsEnvFile = regexp.MustCompile(`--env-file\b|loadEnvFile|dotenv_values|\.parsed\b|env-cmd|["'/]\.env["']`)
-
-// needsEnvFile reports whether the bot needs .env as a file.
-func needsEnvFile(code fileset.Set, command []string) bool {
-	for f := range code.All() {
-		mayRead := filekind.Is(f.Path, filekind.Source) || f.Path == "package.json"
-		if mayRead && readsEnvFile.MatchString(textOf(code, f.Path)) {
-			return true
-		}
+// envFileNote says what a bot needs that got the values of its .env from systemd, Docker or a shell. It returns "" if
+// no .env is sent.
+func (b *botFolder) envFileNote() string {
+	if !slices.Contains(b.secretFiles, dotEnv) {
+		return ""
 	}
-	return slices.ContainsFunc(command, readsEnvFile.MatchString)
-}
-
-// variablesOf returns the variables of a .env file that are for the bot. ok is false if the bot's own library might
-// read the file in another way, as by expanding ${NAME}.
-func variablesOf(text string) (variables map[string]string, ok bool) {
-	variables, err := envfile.Values(text)
-	if err != nil {
-		return nil, false
+	cure := "botnode env import .env"
+	if _, isLocal := b.source.(localFolder); !isLocal { // this folder's .env may have other values
+		cure = "botnode files get .env --out - | botnode env import"
 	}
-	maps.DeleteFunc(variables, func(name, _ string) bool {
-		return name == link.EnvToken || strings.HasPrefix(strings.ToUpper(name), "BOTNODE_")
-	})
-	for name, value := range variables {
-		if strings.Contains(value, "$") || fsm.CheckEnvVariable(name, value) != nil {
-			return nil, false
-		}
-	}
-	return variables, true
+	return "the bot has to read .env itself, as with dotenv; if it doesn't, run `" + cure + "` after this command"
 }

@@ -5,10 +5,8 @@ import (
 	"bytes"
 	"compress/gzip"
 	"fmt"
-	"maps"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -32,39 +30,49 @@ func TestWhatAFolderHas(t *testing.T) {
 	for name, tt := range map[string]struct {
 		files   files
 		command string
-		want    string // data | secret files | variables | programs
+		want    string // data | secret files | programs
 	}{
 		"discord.js's guide": {files{
 			"bot.js": "new Sequelize({ storage: 'database.sqlite' })", "config.json": "{}", ".gitignore": "config.json",
 			"package.json": `{"dependencies": {"discord.js": "14"}}`, "node_modules/x/test.db": "",
-		}, "node bot.js", "[database.sqlite] | [config.json] | [] | [node npm]"},
+		}, "node bot.js", "[database.sqlite] | [config.json] | [node npm]"},
 		"a folder of data": {files{
 			"bot.py": "code", "data/bot.db": "", "data/bot.db-wal": "", "data/.gitkeep": "", "requirements.txt": "", ".env": "A=1\nDISCORD_TOKEN=t",
-		}, "python bot.py", "[data] | [] | [A] | [python3]"},
+		}, "python bot.py", "[data] | [.env] | [python3]"},
 		"data beside code": {files{
 			"bot.py": "code", "database/schema.sql": "", "database/bot.db": "", "database/bot.db-wal": "", "database/bot.db-shm": "",
 			".gitignore": "*.db*\n*.log", "bot.log": "",
-		}, "python bot.py", "[database/bot.db] | [] | [] | [python]"},
+		}, "python bot.py", "[database/bot.db] | [] | [python]"},
 		"a path that the code puts together": {files{
 			"bot.js": "open(path.join(__dirname, 'store', 'a.db'))", "b.js": "new Database('b.db')", "store/b.db": "",
-		}, "node bot.js", "[store/b.db] | [] | [] | [node]"},
+		}, "node bot.js", "[store/b.db] | [] | [node]"},
 		"JSON": {files{
 			"bot.js": "fs.writeFileSync('./coins.json', x)", "coins.json": "", "words.json": "", "levels.json": "", ".gitignore": "levels.json",
-		}, "node bot.js", "[coins.json levels.json] | [] | [] | [node]"},
-		".env that the command names": {files{"bot.js": "code", ".env": "A=1"}, "node --env-file=.env bot.js", "[] | [.env] | [] | [node]"},
-		".env that is expanded":       {files{"bot.js": "code", ".env": "A=1\nB=${A}"}, "node bot.js", "[] | [.env] | [] | [node]"},
+		}, "node bot.js", "[coins.json levels.json] | [] | [node]"},
+		".env": {files{"bot.js": "code", ".env": "A=1"}, "node bot.js", "[] | [.env] | [node]"},
 		"pnpm": {files{
 			"bot.js": "code", "package.json": `{"dependencies": {"a": "1"}}`, "pnpm-lock.yaml": "",
-		}, "pnpm start", "[] | [] | [] | [node pnpm]"},
+		}, "pnpm start", "[] | [] | [node pnpm]"},
 	} {
 		b, err := readBotFolder(t.Context(), &Options{Dir: folderWith(t, tt.files), Command: strings.Fields(tt.command)})
 		if err != nil || b.err != nil {
 			t.Errorf("%s: %v, %v", name, err, b.err)
 			continue
 		}
-		got := fmt.Sprint(b.data, " | ", b.secretFiles, " | ", slices.Sorted(maps.Keys(b.variables)), " | ", b.needs.programs)
+		got := fmt.Sprint(b.data, " | ", b.secretFiles, " | ", b.needs.programs)
 		if got != tt.want {
 			t.Errorf("%s: got %s, want %s", name, got, tt.want)
+		}
+	}
+}
+
+func TestTheImportIsOfTheFileThatWasSent(t *testing.T) {
+	for from, want := range map[source]string{
+		localFolder("."): "`botnode env import .env`", &Folder{}: "`botnode files get .env --out - | botnode env import`",
+	} {
+		b := botFolder{source: from, secretFiles: []string{dotEnv}}
+		if got := b.envFileNote(); !strings.Contains(got, want) {
+			t.Errorf("got %q, want %s", got, want)
 		}
 	}
 }

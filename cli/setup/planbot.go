@@ -99,9 +99,6 @@ func (p *planner) planFirstDeploy() {
 	if len(b.secretFiles) > 0 {
 		parts = append(parts, "send "+strings.Join(b.secretFiles, ", ")+" as secrets")
 	}
-	if len(b.variables) > 0 {
-		parts = append(parts, "set the variables of .env")
-	}
 	if len(parts) > 0 {
 		p.add(step{action: bringData}, "from %s: %s", b.source, strings.Join(parts, "; "))
 	}
@@ -109,6 +106,9 @@ func (p *planner) planFirstDeploy() {
 		p.note("no file looks like the bot's data; if it has any, name each path with --files PATH")
 	} else if p.request.Files == nil {
 		p.note("the paths to replicate are a guess; --files PATH names others")
+	}
+	if note := b.envFileNote(); note != "" {
+		p.note("%s", note)
 	}
 	p.notes = append(p.notes, b.notes...)
 	building := ""

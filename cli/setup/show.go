@@ -25,7 +25,7 @@ func (r *run) printOutcome() {
 		r.printf("The cluster copies its backups to %s.\n", bucket)
 	} else {
 		r.printf("The cluster's hourly backups don't leave its machines; --backup-s3 URL copies them to S3.\n" +
-			"This computer gets a backup only at each `botnode setup`, `deploy` and `env set`.\n")
+			"This computer gets a backup only at each `botnode setup`, `deploy`, `files put` and `env set`.\n")
 	}
 	r.printf("Keep a copy of %s elsewhere: without that key, no backup can be restored.\n", r.secrets.BackupKeyFile())
 	r.printf("Commit %s. In this folder, `botnode deploy`, `botnode logs -f` and `botnode status` find the cluster.\n",

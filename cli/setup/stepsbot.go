@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"maps"
 	mathrand "math/rand/v2"
 	"slices"
 	"strings"
@@ -114,10 +113,7 @@ func (r *run) bringData(ctx context.Context, s step) error {
 	if err := putFiles(ctx, r.deployer(s.via), set); err != nil {
 		return err
 	}
-	if err := addPaths(ctx, r.client(s.via), fileset.Roots(r.bot.data, r.bot.secretFiles)); err != nil {
-		return err
-	}
-	return r.setVariables(ctx, r.deployer(s.via))
+	return addPaths(ctx, r.client(s.via), fileset.Roots(r.bot.data, r.bot.secretFiles))
 }
 
 // loadData reads the source, unless the bot has been started there again since the look.
@@ -166,29 +162,6 @@ func addPaths(ctx context.Context, client *api.Client, paths []string) error {
 	return err
 }
 
-func (r *run) setVariables(ctx context.Context, client *api.Client) error {
-	if len(r.bot.variables) == 0 {
-		return nil
-	}
-	have, err := client.Env(ctx)
-	if err != nil {
-		return err
-	}
-	variables := maps.Clone(r.bot.variables)
-	if r.From == nil {
-		for _, v := range have.Variables {
-			delete(variables, v.Name)
-		}
-	}
-	if len(variables) < len(r.bot.variables) {
-		r.printf("the cluster keeps the variables that it has; `botnode env import .env` replaces them\n")
-	}
-	if len(variables) > 0 {
-		_, err = client.ChangeEnv(ctx, api.EnvChange{Set: variables, NoRestart: true})
-	}
-	return err
-}
-
 func (r *run) deploy(ctx context.Context, s step) error {
 	flags := []string{"--secrets=false", "--now"}
 	if r.Install != nil {
@@ -200,5 +173,9 @@ func (r *run) deploy(ctx context.Context, s step) error {
 	for _, name := range r.Include {
 		flags = append(flags, "--include="+name)
 	}
-	return r.Deploy(ctx, r.deployer(s.via), flags)
+	err := r.Deploy(ctx, r.deployer(s.via), flags)
+	if note := r.bot.envFileNote(); err != nil && note != "" { // the bot may have crashed for lack of a variable
+		r.printf("note: %s\n", note)
+	}
+	return err
 }

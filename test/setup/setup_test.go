@@ -27,7 +27,7 @@ func TestOneMachine(t *testing.T) {
 	s := newSite(t, 1).withPythonBot()
 	out := s.run(0, s.firstSetup("admin@a"+python), "replicate data", "don't leave its machines", "Keep a copy of")
 	if strings.Contains(out, "left out .env") {
-		t.Error("the deploy misses .env, although the cluster has its variables")
+		t.Error("the deploy misses .env, although the cluster has that file")
 	}
 	s.counts()
 }
