@@ -28,6 +28,8 @@ type Backend struct {
 	History  History
 	Errors   ErrorList
 	Logs     LogReader
+	// TokenComparer may be nil.
+	TokenComparer TokenComparer
 	// Explainer tells what became of events; nil for a node that keeps no stories.
 	Explainer Explainer
 	// Execs runs the commands of `botnode exec`; nil for a node that offers none.

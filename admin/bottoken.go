@@ -17,6 +17,12 @@ type BotTokens interface {
 	DropBotToken(ctx context.Context, bot string) error
 }
 
+// TokenComparer compares texts with the bots' Discord tokens.
+type TokenComparer interface {
+	// IsOtherToken reports whether a text is a token of the bot's account, but not the one that the node uses.
+	IsOtherToken(bot, text string) bool
+}
+
 // botTokenRoutes deal with the bots' Discord tokens.
 type botTokenRoutes struct{ BotTokens }
 

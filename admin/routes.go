@@ -53,6 +53,7 @@ func (s *Server) routes() []route {
 	uploads := newUploader(b.Self)
 	releases := releaseRoutes{uploads, s.log}
 	files := fileRoutes{uploads, s.log}
+	env := envRoutes{b.TokenComparer, s.log}
 	execs := execRoutes{b.Execs, s.log}
 	return []route{
 		{"GET /status", fsm.AdminRead, reports.status},
@@ -115,8 +116,9 @@ func (s *Server) routes() []route {
 		{"POST /exec/{node}/{id}/input", fsm.AdminDeploy, execs.input},
 		{"GET /exec/{node}/{id}/output", fsm.AdminDeploy, execs.output},
 		{"DELETE /exec/{node}/{id}", fsm.AdminDeploy, execs.end},
-		{"GET /env", fsm.AdminRead, listEnv},
-		{"POST /env", fsm.AdminDeploy, unlessHeld(workerRoutes{s.log}.changeEnv)},
+		{"GET /env", fsm.AdminRead, env.list},
+		{"POST /env", fsm.AdminDeploy, unlessHeld(env.change)},
+		{"POST /env/marks", fsm.AdminAll, env.mark},
 		{"GET /files", fsm.AdminRead, listFiles},
 		{"GET /files/sums", fsm.AdminDeploy, unlessHeld(listFileSums)},
 		{"GET /files/archive", fsm.AdminAll, files.get},

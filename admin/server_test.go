@@ -189,6 +189,7 @@ func TestRoutes(t *testing.T) {
 		{"GET /v1/logs?grep=(", "", 400, "grep", ""},
 		{"GET /v1/env", "", 200, `"variables":[]`, "sync"},
 		{"POST /v1/env", `{"set":{"A":"1"}}`, 403, "--right deploy", ""},
+		{"POST /v1/env/marks", `{}`, 400, "must have plain or hide", ""},
 		{"GET /v1/files/sums", "", 403, "--right deploy", ""},
 		{"POST /v1/files", "", 403, "--right deploy", ""},
 		{"GET /v1/files", "", 200, `"files":[]`, "sync"},
@@ -319,7 +320,7 @@ func TestRoutes(t *testing.T) {
 func TestEveryRouteIsAsked(t *testing.T) {
 	t.Parallel()
 	s := &Server{}
-	if n := len(s.routes()); n != 107 {
+	if n := len(s.routes()); n != 108 {
 		t.Errorf("%d routes: add the new one to TestRoutes, then here", n)
 	}
 }

@@ -12,17 +12,20 @@ import (
 func (a secretCommands) botToken() *cobra.Command {
 	set := &cobra.Command{
 		Use: "set", Short: "Store the bot's Discord token in the cluster, encrypted", Args: exactly(),
-		Long: "Read the bot's Discord token from --file or standard input, and store it in the replicated state, " +
-			"encrypted with the cluster's secret. All nodes switch to it immediately, without a restart, " +
+		Long: "Read the bot's Discord token from --file, a prompt or standard input, " +
+			"and store it in the replicated state, encrypted with the cluster's secret. " +
+			"All nodes switch to it immediately, without a restart, " +
 			"and no longer need a local token. Requires TLS between the nodes.",
 		Example: "  botnode bot-token set --file token\n  pass show discord/bot | botnode bot-token set",
 	}
 	path := set.Flags().String("file", "", "`FILE` with the token (default: standard input)")
-	a.remote(set, commandTimeout, func(ctx context.Context, client *api.Client, _ []string) error {
-		token, err := a.readToken(*path)
+	a.remote(set, 0, func(ctx context.Context, client *api.Client, _ []string) error {
+		token, err := a.readToken(ctx, *path)
 		if err != nil {
 			return err
 		}
+		ctx, cancel := context.WithTimeout(ctx, commandTimeout) // the user may have taken long at the prompt
+		defer cancel()
 		if err := client.SetBotToken(ctx, token); err != nil {
 			return err
 		}

@@ -154,7 +154,7 @@ func (r *rollout) deploy(ctx context.Context, from pack.Options, plan *deployPla
 		err = plan.decide(ctx)
 	}
 	if r.packed != nil {
-		r.showLeftOut(&base, slices.Concat(plan.secrets, plan.offered, r.replacedByVariables(ctx, plan)))
+		r.showLeftOut(&base, slices.Concat(plan.secrets, plan.offered, r.explainEnvFile(ctx, plan)))
 	}
 	if err != nil {
 		return err
@@ -163,6 +163,7 @@ func (r *rollout) deploy(ctx context.Context, from pack.Options, plan *deployPla
 	if err := r.putSecrets(ctx, plan.secrets); err != nil {
 		return err
 	}
+	r.checkSentEnvFile(ctx, plan.secrets)
 	return r.send(ctx, &base, *plan.options)
 }
 

@@ -5,36 +5,81 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/envfile"
+	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/pack"
 )
 
-// replacedByVariables returns .env if the release leaves it out and the cluster has variables for the bot. That file is
-// then missing on purpose. The user is told if a change of the file wouldn't reach the bot.
-func (r *rollout) replacedByVariables(ctx context.Context, plan *deployPlan) []string {
-	if !slices.ContainsFunc(r.packed.Omitted, func(o pack.Omission) bool { return o.Path == envFile }) {
+// explainEnvFile tells the user which values of the folder's .env the bot doesn't get, if the cluster has that file, or
+// has its names as variables. It then returns .env, which needs no further note as a file that was left out.
+func (r *rollout) explainEnvFile(ctx context.Context, plan *deployPlan) (explained []string) {
+	isLeftOut := slices.ContainsFunc(r.packed.Omitted, func(o pack.Omission) bool { return o.Path == envFile })
+	if !isLeftOut || slices.Contains(plan.secrets, envFile) {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
+	local, err := r.packed.Load([]string{envFile})
+	if err != nil {
+		return nil // the usual note says that it is left out
+	}
+	var replicated api.FileList
+	if fileset.Covers(r.packed.Replicated, envFile) {
+		if replicated, err = r.client.Files().Sums(ctx); err != nil {
+			return nil
+		}
+	}
 	env, err := r.client.Env(ctx)
-	if err != nil || len(env.Variables) == 0 { // an older node has no such route
+	if err != nil { // an older node has no such route
 		return nil
 	}
-	if slices.Contains(plan.secrets, envFile) {
-		r.warnf("the variables of `botnode env list` win over those of .env; `botnode env import .env` updates them\n")
-	} else if isNewerThanVariables(filepath.Join(r.packed.Dir, envFile), env.Variables) {
-		r.warnf(".env has changed since the bot's variables were set; `botnode env import .env` sends it\n")
+	entries, _ := envfile.Decode(local.Contents(envFile).Reader()) // reading from memory can't fail
+	isReplicated := slices.ContainsFunc(replicated.Files, func(f api.File) bool { return f.Path == envFile })
+	differs := len(replacedBy(local, replicated.Files)) > 0
+	if isReplicated && !differs {
+		r.warnOfOverridden(&env, entries)
+		return []string{envFile}
 	}
-	return []string{envFile}
+	if differs {
+		r.warnf("this .env differs from the cluster's, and a deploy doesn't send it; `botnode files put .env` does\n")
+	}
+	// No route shows a variable's value, so nobody can tell here whether these have changed.
+	variables := slices.DeleteFunc(entries.Names(), func(name string) bool { return !hasVariable(&env, name) })
+	if len(variables) > 0 {
+		r.warnf("the bot has %s from `botnode env`, not from .env; after a change there, run `botnode env import %s`\n",
+			visible(strings.Join(variables, ", ")), visible(r.localEnvFile()))
+	}
+	if differs || len(variables) > 0 {
+		return []string{envFile}
+	}
+	return nil
 }
 
-func isNewerThanVariables(file string, variables []api.EnvVariable) bool {
-	info, err := os.Stat(file)
-	if err != nil {
-		return false
+// checkSentEnvFile tells the user which values the bot doesn't get of a .env that was sent as a secret.
+func (r *rollout) checkSentEnvFile(ctx context.Context, sent []string) {
+	if !slices.Contains(sent, envFile) {
+		return
 	}
-	changedMS := info.ModTime().UnixMilli()
-	return !slices.ContainsFunc(variables, func(v api.EnvVariable) bool { return v.SetMS >= changedMS })
+	entries, _ := envfile.Read(r.localEnvFile()) // it was read a moment ago
+	if env, err := r.readEnv(ctx); err == nil {  // without an answer, the deploy fails at its next step
+		r.warnOfOverridden(&env, entries)
+	}
+}
+
+func (r *rollout) warnOfOverridden(env *api.Env, entries envfile.File) {
+	if names := overridden(env, entries.Names()); len(names) > 0 {
+		what, cure := overriddenText(names, r.localEnvFile())
+		r.warnf("%s\n", visible(r.withProgramName(what+"; "+cure)))
+	}
+}
+
+// localEnvFile returns the path of the folder's .env, as short as the user would type it.
+func (r *rollout) localEnvFile() string {
+	if here, err := os.Getwd(); err == nil && here == r.packed.Dir {
+		return envFile
+	}
+	return filepath.Join(r.packed.Dir, envFile)
 }

@@ -35,11 +35,23 @@ func (e environ) workerToken() (token, from string, err error) {
 	if len(vars) > 0 {
 		return chooseToken(vars, "the environment")
 	}
-	if vars, err = envfile.Read(envFile); err != nil {
+	file, err := envfile.Read(envFile)
+	if err != nil {
 		return "", "", fmt.Errorf("can't look for the bot token: %w", err)
 	}
-	if len(tokenNames(vars)) == 0 {
+	entries := file.ByName()
+	for name, e := range entries {
+		vars[name] = cmp.Or(e.Readings...)
+	}
+	names := tokenNames(vars)
+	if len(names) == 0 {
 		return tokenInConfig()
+	}
+	for _, name := range names {
+		// If the libraries differ and one of them reads a token, the other's reading can't be what is meant.
+		if e := entries[name]; e.Fault != "" && !hasTokenForm(vars[name]) {
+			return "", "", fmt.Errorf("%s in %s, %w", name, envFile, e.Err())
+		}
 	}
 	return chooseToken(vars, envFile)
 }

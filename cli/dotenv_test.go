@@ -31,18 +31,19 @@ func wantToken(t *testing.T, want string, vars map[string]string, args ...string
 func TestEnvFileForms(t *testing.T) {
 	utf16 := strings.Join(strings.Split("TOKEN="+ownToken+"\r\n", ""), "\x00") + "\x00"
 	for name, text := range map[string]string{
-		"plain":            "DISCORD_TOKEN=@",
-		"Notepad":          "\ufeffTOKEN=@\r\nPREFIX=!\r\n",
-		"PowerShell":       "\xff\xfe" + utf16,
-		"UTF-16, no mark":  utf16,
-		"Latin-1":          "# f\xfcr den Bot\nTOKEN=@",
-		"export":           "  export BOT_TOKEN = 'Bot @' # it's mine",
-		"comments":         "#TOKEN=%\ntoken=@ # mine",
-		"any name":         "TOKEN=of-another-service\nmy-bot: \"@\"",
-		"twice":            "TOKEN=%\nTOKEN=@\nDISCORD_TOKEN=@",
-		"reference":        "LIVE=@\nTOKEN=${LIVE}",
-		"other lines":      "[bot]\n// fill in\nNOTE=\"a\nOLD=%\n\"\nDISCORD_TOKEN=\nTOKEN=`@`",
-		"botnode's choice": "TOKEN=%\nBOTNODE_TOKEN=@",
+		"plain":                "DISCORD_TOKEN=@",
+		"Notepad":              "\ufeffTOKEN=@\r\nPREFIX=!\r\n",
+		"PowerShell":           "\xff\xfe" + utf16,
+		"UTF-16, no mark":      utf16,
+		"Latin-1":              "# f\xfcr den Bot\nTOKEN=@",
+		"export":               "  export BOT_TOKEN = 'Bot @' # it's mine",
+		"comments":             "#TOKEN=%\ntoken=@ # mine",
+		"any name":             "TOKEN=of-another-service\nmy-bot: \"@\"",
+		"a disputed neighbour": "COLOR=#5865F2\rTOKEN=@#mine",
+		"twice":                "TOKEN=%\nTOKEN=@\nDISCORD_TOKEN=@",
+		"reference":            "LIVE=@\nTOKEN=${LIVE}",
+		"other lines":          "[bot]\n// fill in\nNOTE=\"a\nOLD=%\n\"\nDISCORD_TOKEN=\nTOKEN=`@`",
+		"botnode's choice":     "TOKEN=%\nBOTNODE_TOKEN=@",
 	} {
 		t.Run(name, func(t *testing.T) {
 			inFolderWith(t, text)
@@ -66,7 +67,9 @@ func TestEnvFileMistakes(t *testing.T) {
 		"TOKEN=@\nDEV_TOKEN=%": ".env has different tokens in DEV_TOKEN and TOKEN",
 		"TOKEN=\"\"":           "put DISCORD_TOKEN=... in ./.env",
 		"TOKEN=encrypted:@":    "TOKEN in .env is not a Discord token",
-		"TOKEN=\"@":            "TOKEN in .env is not a Discord token",
+		"TOKEN=\"@":            "TOKEN in .env, line 1: the value lacks its closing quote",
+		"\nTOKEN=abc#def":      "TOKEN in .env, line 2: dotenv for Node.js ends the value at its #",
+		"TOKEN=#@":             "TOKEN in .env, line 1: dotenv for Node.js ends the value at its #",
 		"TOKEN=@ and more":     "TOKEN in .env: the token contains whitespace",
 	} {
 		inFolderWith(t, text)

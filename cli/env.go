@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/redact"
 )
 
 // envCommands manage the environment variables of a bot's worker.
@@ -18,7 +19,8 @@ type envCommands struct{ *caller }
 
 func (a envCommands) command() *cobra.Command {
 	list := query(a.caller, &cobra.Command{
-		Use: "list", Aliases: []string{"ls"}, Short: "List the variables, without their values", Args: exactly(),
+		Use: "list", Aliases: []string{"ls"}, Short: "List the variables and the names in .env, without values",
+		Args: exactly(),
 	}, func(ctx context.Context, c *api.Client, _ []string) (api.Env, error) { return c.Env(ctx) }, a.show)
 	set := a.change(&cobra.Command{
 		Use: "set NAME[=VALUE]...", Short: "Set variables, and restart the bot",
@@ -35,22 +37,52 @@ func (a envCommands) command() *cobra.Command {
 	importFile := a.change(&cobra.Command{
 		Use: "import [FILE]", Short: "Set the variables of a .env file, and restart the bot",
 		Long: "Set each variable of FILE, or of standard input, which has lines of the form NAME=value. " +
-			"Other variables stay. Values aren't expanded.",
+			"Other variables stay. A line that dotenv for Node.js and python-dotenv read differently is refused. " +
+			"A bot that reads its .env itself needs no import: `botnode files put .env` sends that file.",
 		Example: "  botnode env import .env.production",
 	}, a.readImport)
-	return group("env", "Manage the bot's environment variables", []string{"secrets"}, list, set, unset, importFile)
+	return group("env", "Manage the bot's environment variables", []string{"secrets"},
+		list, set, unset, importFile, a.plain(), a.hide())
 }
 
 func (a envCommands) show(env api.Env) {
-	if len(env.Variables) == 0 {
+	variables := make(map[string]api.EnvVariable)
+	for _, v := range env.Variables {
+		variables[v.Name] = v
+	}
+	names := slices.Concat(slices.Collect(maps.Keys(variables)), env.File, env.Plain)
+	if len(names) == 0 {
 		a.printf("no variables; add one with `botnode env set NAME`\n")
 		return
 	}
-	t := newTable(a.style, "name", "set at", "by")
-	for _, v := range env.Variables {
-		t.add(v.Name, time.UnixMilli(v.SetMS).Local().Format(time.DateTime), orDash(v.By))
+	slices.Sort(names)
+	t := newTable(a.style, "name", "set at", "by", "from", "value")
+	for _, name := range slices.Compact(names) {
+		v, isVariable := variables[name]
+		setAt := "-"
+		if isVariable {
+			setAt = time.UnixMilli(v.SetMS).Local().Format(time.DateTime)
+		}
+		value := "hidden"
+		if redact.IsPlain(name, env.Plain) {
+			value = "plain"
+		}
+		t.add(name, setAt, orDash(v.By), sourceText(isVariable, slices.Contains(env.File, name)), value)
 	}
 	a.printf("%s", t)
+}
+
+// sourceText says where the bot gets a name's value from.
+func sourceText(isVariable, isInFile bool) string {
+	switch {
+	case isVariable && isInFile:
+		return "variable, over .env"
+	case isVariable:
+		return "variable"
+	case isInFile:
+		return envFile
+	}
+	return "-"
 }
 
 // change makes c a command that sends the change which read makes of its arguments, and waits for the restart.
@@ -104,6 +136,7 @@ func (a envCommands) send(ctx context.Context, client *api.Client, change api.En
 				"run `botnode bot-token set`\n", visible(name))
 		}
 	}
+	a.tellOfEnvFile(ctx, client, &change)
 	if changed.Version == 0 {
 		a.printf("the bot gets the change at its next start\n")
 		return nil

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -70,18 +69,9 @@ func TestEnvImport(t *testing.T) {
 			text += string(c) + "\x00"
 		}
 		b.must(os.WriteFile(file, []byte(text), 0o600))
-		b.run("env import --no-restart "+file, 0, "set: A, B", "DISCORD_TOKEN is left out")
+		b.run("env import "+file, 0, "set: A, B", "at its next start", "DISCORD_TOKEN is left out")
 		b.runWithInput("B=3", "env import --no-restart", 0, "set: B")
 		b.wantEnv("A=one\ntwo", "B=3")
-	})
-}
-
-func TestDeploySaysThatAChangedEnvFileStaysBehind(t *testing.T) {
-	onDeployBed(t, func(b *deployBed) {
-		b.run("env set A=1 --no-restart", 0)
-		changed := time.Now().Add(time.Minute)
-		b.must(os.Chtimes(filepath.Join(b.dir, ".env"), changed, changed))
-		b.during(b.serves(1, 0), "deploy "+b.dir, 0, "has changed since .* `botnode env import .env` sends it")
 	})
 }
 
@@ -106,6 +96,7 @@ func TestEnvRefusesBadInput(t *testing.T) {
 			{"", "env set KEY=\xff", 2, "isn't UTF-8"},
 			{"", "env unset TYPO", 1, "botnode env list"},
 			{"A=1\n" + envSecret, "env import", 2, "standard input, line 2"},
+			{"A=1\nCOLOR=#5865F2", "env import", 2, "line 2: dotenv for Node.js ends the value at its #"},
 			{"# nothing", "env import", 2, "has no variables"},
 			{"", "env import nowhere.env", 2, "nowhere.env"},
 			{many.String(), "env import", 1, "1000 variables"},

@@ -2,20 +2,14 @@ package cli
 
 import (
 	"context"
-	"fmt"
-	"io"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 	"unicode/utf8"
 
-	"golang.org/x/term"
-
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/envfile"
-	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/textfile"
 	"github.com/botnode/botnode/worker/link"
 )
@@ -27,10 +21,14 @@ import (
 const maxEnvInput = 1 << 20
 
 func readUnset(_ context.Context, args []string) (api.EnvChange, error) {
+	return api.EnvChange{Unset: args}, needNames(args)
+}
+
+func needNames(args []string) error {
 	if len(args) == 0 {
-		return api.EnvChange{}, usagef("name at least one variable; `botnode env list` shows them")
+		return usagef("name at least one variable; `botnode env list` shows them")
 	}
-	return api.EnvChange{Unset: args}, nil
+	return nil
 }
 
 func (a envCommands) readSet(ctx context.Context, args []string) (change api.EnvChange, err error) {
@@ -71,53 +69,6 @@ func (a envCommands) readSet(ctx context.Context, args []string) (change api.Env
 	return change, checkValues(change.Set)
 }
 
-// terminalInput returns the file descriptor of standard input, if that is a terminal.
-func (a *caller) terminalInput() (fd int, ok bool) {
-	in, isFile := a.stdin.(*os.File)
-	if !isFile {
-		return 0, false
-	}
-	fd = int(in.Fd()) //nolint:gosec // a file descriptor is small
-	return fd, term.IsTerminal(fd)
-}
-
-// maxPromptLine is the number of characters after which term.Terminal ignores further ones.
-const maxPromptLine = 4096
-
-// promptHidden reads a line from a terminal, without showing it.
-func (a *caller) promptHidden(ctx context.Context, terminal int, prompt string) (string, error) {
-	// In raw mode Ctrl-C ends the read instead of the process, so that the terminal's mode is restored.
-	before, err := term.MakeRaw(terminal)
-	if err != nil {
-		return "", err
-	}
-	defer func() { _ = term.Restore(terminal, before) }() // it fails only if the terminal is gone
-	type typed struct {
-		line string
-		err  error
-	}
-	done := make(chan typed, 1)
-	go func() {
-		line, err := term.NewTerminal(struct {
-			io.Reader
-			io.Writer
-		}{a.stdin, a.errOut}, "").ReadPassword(prompt)
-		done <- typed{line, err}
-	}()
-	select {
-	case got := <-done:
-		if got.err != nil {
-			return "", fmt.Errorf("%w: no value was typed, so nothing was changed", errs.ErrRefused)
-		}
-		if utf8.RuneCountInString(got.line) >= maxPromptLine {
-			return "", usagef("the value is too long for the prompt; give it on standard input, as with `< FILE`")
-		}
-		return got.line, nil
-	case <-ctx.Done():
-		return "", ctx.Err()
-	}
-}
-
 // readValue reads a value from standard input, without the line break that echo and editors add at its end.
 func (a envCommands) readValue() (string, error) {
 	text, err := textfile.Decode(a.stdin, maxEnvInput)
@@ -132,7 +83,7 @@ func (a envCommands) readImport(_ context.Context, args []string) (change api.En
 	if err != nil {
 		return change, err
 	}
-	if change.Set, err = envfile.Values(string(text)); err != nil {
+	if change.Set, err = envfile.Parse(string(text)).Values(); err != nil {
 		return change, usagef("%s, %w", source, err)
 	}
 	for _, name := range slices.Sorted(maps.Keys(change.Set)) {

@@ -15,6 +15,7 @@ import (
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/origin"
 	"github.com/botnode/botnode/internal/plural"
+	"github.com/botnode/botnode/internal/redact"
 )
 
 // errorsCommand lists the bot's errors, or shows one group in full.
@@ -152,6 +153,9 @@ func (p *printer) printErrorGroup(g *api.ErrorGroup) {
 		if text != "" {
 			p.printf("\n  %s\n", strings.ReplaceAll(visibleLines(strings.TrimSpace(text)), "\n", "\n  "))
 		}
+	}
+	if strings.Contains(g.Latest.Error+g.Latest.Stack, redact.Hidden) {
+		p.warnf(hintHidden + "\n")
 	}
 	if len(g.Interrupted) > 0 {
 		p.printf("\n")

@@ -23,6 +23,7 @@ func (a fileCommands) put() *cobra.Command {
 		Long: "Copy a file or a folder to PATH, which is replicated from then on. " +
 			"A SQLite database goes with its -wal or -journal file. Other files in a folder stay. " +
 			"The worker stops first, and starts again with the new files. Exits with 5 if it doesn't get ready. " +
+			"Exits with 1 if a variable of `botnode env` keeps a value of .env from the bot. " +
 			"Replacing a file that differs needs confirmation. Needs a token with the deploy right.",
 		Example: "  botnode files put .env\n  botnode files put data/bot.db --from old/bot.db",
 	}
@@ -58,6 +59,10 @@ func (a fileCommands) put() *cobra.Command {
 		}
 		if len(replaced) > 0 {
 			n.printf("replaced %s; %s\n", visible(fewPaths(replaced)), visible(keptText(before.Node, now.Worker.Where)))
+		}
+		if err == nil {
+			a.backUpProject(ctx, &n.client, n.printer) // or a restore would bring a replaced secret back
+			err = checkPutEnvFile(ctx, n, set, cmp.Or(*from, args[0]))
 		}
 		return map[string]any{"files": filelist.Of(set), "worker": now.Worker}, err
 	})

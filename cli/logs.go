@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,6 +14,7 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/botlog"
 	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/redact"
 )
 
 // logsPollEvery is how often `botnode logs -f` asks for new lines.
@@ -25,8 +27,9 @@ type logsRun struct {
 	follow bool
 	asJSON bool
 
-	printed int
-	missing []api.MissingLogs // of the last page
+	printed            int
+	hasExplainedHidden bool
+	missing            []api.MissingLogs // of the last page
 }
 
 // logsCommand returns `botnode logs`, which prints what the bot's worker has printed on any node.
@@ -120,7 +123,15 @@ func (r *logsRun) printLines(lines []api.LogLine) error {
 			return err
 		}
 	}
-	return out.Flush()
+	if err := out.Flush(); err != nil {
+		return err
+	}
+	hasHidden := slices.ContainsFunc(lines, func(l api.LogLine) bool { return strings.Contains(l.Text, redact.Hidden) })
+	if hasHidden && !r.hasExplainedHidden && !r.asJSON {
+		r.warnf(hintHidden + "\n")
+		r.hasExplainedHidden = true
+	}
+	return nil
 }
 
 // formatLogLine puts the time, the place and the source before a line's text. The program decides only what follows the
@@ -160,6 +171,9 @@ func (r *logsRun) explainSilence() {
 	}
 	if r.query.Grep != "" || r.query.Since > 0 {
 		r.warnf("no lines match\n")
+		if r.query.Grep != "" {
+			r.warnf(hintHidden + "\n")
+		}
 	} else {
 		r.warnf("no output is stored; only that of a worker is kept, and a Go bot's is in the log of its node\n")
 	}

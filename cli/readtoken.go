@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -78,13 +79,17 @@ func cleanToken(text string) (string, error) {
 	return token, nil
 }
 
-// readToken reads a bot's token from a file, "" for standard input.
-func (a *caller) readToken(path string) (string, error) {
+// readToken reads a bot's token from a file, "" for a prompt or standard input.
+func (a *caller) readToken(ctx context.Context, path string) (string, error) {
 	var text string
 	var err error
 	if path != "" {
 		if text, err = readSecret(path); err != nil {
 			return "", usagef("--file: %w", err)
+		}
+	} else if terminal, ok := a.terminalInput(); ok {
+		if text, err = a.promptHidden(ctx, terminal, "the bot's token (hidden): "); err != nil {
+			return "", err
 		}
 	} else {
 		b, err := textfile.Decode(io.LimitReader(a.stdin, maxTokenFile+1), maxTokenFile)

@@ -10,7 +10,7 @@ func TestTokenAsSaved(t *testing.T) {
 	for _, saved := range []string{
 		secret, " " + secret + "\r\n", `"` + secret + `"`, "'" + secret + "'\n", "“" + secret + "”", "Bot " + secret, `"Bot ` + secret + `"`, "Bot '" + secret + "'", "\ufeff" + secret + "\r\n",
 	} {
-		if got, err := newApp(Options{Stdin: strings.NewReader(saved)}).readToken(""); err != nil || got != secret {
+		if got, err := newApp(Options{Stdin: strings.NewReader(saved)}).readToken(t.Context(), ""); err != nil || got != secret {
 			t.Errorf("standard input %q: %q, %v", saved, got, err)
 		}
 		vars := map[string]string{"BOTNODE_TOKEN_FILE": write(t, saved), "BOTNODE_ADMIN_TOKEN_FILE": write(t, strings.ReplaceAll(saved, "Bot ", ""))}

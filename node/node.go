@@ -84,8 +84,8 @@ type Node struct {
 	stopErr  error
 	killed   bool // set under stopOnce
 
-	hideEnv   atomic.Pointer[func(string) string] // see Hide
-	stoodDown []string                            // the folders of abandoned clusters: see findStoodDown
+	envSecrets envSecrets // see Hide
+	stoodDown  []string   // the folders of abandoned clusters: see findStoodDown
 }
 
 // New acquires the node's resources. Nothing runs until Start.

@@ -3,49 +3,130 @@ package node
 import (
 	"context"
 	"slices"
+	"sync"
+	"sync/atomic"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/envfile"
+	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/redact"
 )
 
-// maxOldSecrets bounds the lines of replaced values of `botnode env` that a node goes on hiding.
+// maxOldSecrets bounds the replaced values of a bot that a node goes on hiding.
 const maxOldSecrets = 1000
 
-// Hide removes from a text the secrets of Options.Hide, and the values of `botnode env`. It takes no lock, so it may be
-// called while the state is viewed or applied.
+// envSecrets are the values of the bots' variables and of their replicated .env files.
+type envSecrets struct {
+	hide atomic.Pointer[func(string) string]
+
+	mu    sync.Mutex      // guards what follows
+	stale <-chan struct{} // closed when the state may have changed since it was read; nil before the first read
+	bots  map[string]*botSecrets
+}
+
+// botSecrets are the envSecrets of one bot.
+type botSecrets struct {
+	// variables and fileSums are what current was made of.
+	variables []string
+	fileSums  []fileset.Sum
+	// current and old are NAME=value. Replaced values stay hidden, since a process that has them may still run.
+	current, old []string
+	plain        []string // the names whose values aren't hidden
+}
+
+// Hide removes from a text the secrets of Options.Hide, and the values of `botnode env` and of replicated .env files.
+// It takes no lock, so it may be called while the state is viewed or applied.
 func (n *Node) Hide(text string) string {
-	if hide := n.hideEnv.Load(); hide != nil {
+	if hide := n.envSecrets.hide.Load(); hide != nil {
 		text = (*hide)(text)
 	}
 	return n.o.Hide(text)
 }
 
-// followEnv tells Hide the values of `botnode env`. Replaced values stay hidden, since a process that was started with
-// them may still run.
+// HideOutput is Hide for what a worker's processes print. A process may have a new value before followEnv has seen it,
+// so HideOutput first reads the state if that has changed. It must not be called in a view of the state.
+func (n *Node) HideOutput(text string) string {
+	n.readEnvSecrets()
+	return n.Hide(text)
+}
+
+// followEnv keeps the secrets of Hide up to date.
 func (n *Node) followEnv(ctx context.Context) {
-	var variables []string
-	var old []string
 	for {
-		before := variables
-		err := n.AwaitTopology(ctx, func(s *fsm.State) bool {
-			variables = n.envOfAllBots(s)
-			return !slices.Equal(variables, before)
-		})
-		if err != nil {
+		select {
+		case <-n.readEnvSecrets():
+		case <-ctx.Done():
 			return
 		}
-		replaced := slices.DeleteFunc(before, func(pair string) bool { return slices.Contains(variables, pair) })
-		old = append(old, redact.ValuesOf(replaced)...)
-		old = old[max(0, len(old)-maxOldSecrets):]
-		n.hideEnv.Store(new(redact.New(slices.Concat(old, redact.ValuesOf(variables)))))
 	}
 }
 
-func (n *Node) envOfAllBots(s *fsm.State) (variables []string) {
+// readEnvSecrets brings the secrets of Hide up to date. It returns a channel that is closed when they may no longer be.
+func (n *Node) readEnvSecrets() <-chan struct{} {
+	e := &n.envSecrets
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	select {
+	case <-e.stale:
+	default:
+		if e.stale != nil {
+			return e.stale
+		}
+		e.bots = make(map[string]*botSecrets)
+	}
+	e.stale = n.TopologyChanged() // before the state is read, so that no change is missed
+	hasChanged := false
 	for _, bot := range n.o.Bots {
-		if b := s.Bot(bot.Name); b != nil {
-			variables = append(variables, b.Env.Pairs()...)
+		var env fsm.Env
+		var files fileset.Set
+		_, _ = n.Replica.Bot(bot.Name, func(b *fsm.Bot) { // a bot that is gone has no values
+			env = b.Env
+			files = b.Files.Set
+		})
+		if e.bots[bot.Name] == nil {
+			e.bots[bot.Name] = new(botSecrets)
+		}
+		if e.bots[bot.Name].update(&env, files) {
+			hasChanged = true
 		}
 	}
-	return variables
+	if hasChanged {
+		var secrets []string
+		for _, b := range e.bots {
+			secrets = append(secrets, redact.ValuesOf(slices.Concat(b.old, b.current), b.plain)...)
+		}
+		e.hide.Store(new(redact.New(secrets)))
+	}
+	return e.stale
+}
+
+// update takes a bot's variables and replicated files, and reports whether its secrets have changed.
+func (b *botSecrets) update(env *fsm.Env, files fileset.Set) bool {
+	var envFiles []*fileset.File
+	var sums []fileset.Sum
+	for f := range files.All() {
+		if envfile.HasName(f.Path) {
+			envFiles = append(envFiles, f)
+			sums = append(sums, f.Sum())
+		}
+	}
+	variables := env.Pairs()
+	if slices.Equal(variables, b.variables) && slices.Equal(sums, b.fileSums) && slices.Equal(env.Plain, b.plain) {
+		return false
+	}
+	current := slices.Clone(variables)
+	for _, f := range envFiles {
+		entries, _ := envfile.Decode(f.Reader()) // reading from memory can't fail
+		current = append(current, entries.Pairs()...)
+	}
+	slices.Sort(current)
+	old := slices.DeleteFunc(slices.Concat(b.old, b.current), func(pair string) bool {
+		_, isCurrent := slices.BinarySearch(current, pair)
+		return isCurrent
+	})
+	*b = botSecrets{
+		variables: variables, fileSums: sums, plain: env.Plain,
+		current: current, old: old[max(0, len(old)-maxOldSecrets):],
+	}
+	return true
 }

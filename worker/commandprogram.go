@@ -11,8 +11,6 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/internal/stack"
-
-	"github.com/botnode/botnode/internal/redact"
 )
 
 // outputTimeout bounds the wait for a program's last output after its end. A process that has left the program's
@@ -33,9 +31,7 @@ type commandProgram struct {
 // its node, and is hidden in that output. Of the options, only Output and Hide are read.
 func launchCommand(cmd *exec.Cmd, o *Options, at *Place, key string) (_ Program, err error) {
 	p := &commandProgram{cmd: cmd, exited: make(chan struct{})}
-	hideVariables := redact.New(redact.ValuesOf(at.Variables))
-	hide := func(line string) string { return o.Hide(hideVariables(line)) }
-	if p.output, err = newOutput(cmd, key, hide); err != nil {
+	if p.output, err = newOutput(cmd, key, o.Hide); err != nil {
 		return nil, err
 	}
 	p.output.hideCause = at.Hide

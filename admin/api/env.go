@@ -6,6 +6,12 @@ import "context"
 type Env struct {
 	Bot       string        `json:"bot"`
 	Variables []EnvVariable `json:"variables"` // by name
+	// File are the names that have a value in the replicated .env, in order.
+	File []string `json:"file,omitempty"`
+	// Plain are the names that were marked as plain, in order. Their values aren't hidden in the bot's output.
+	Plain []string `json:"plain,omitempty"`
+	// OtherToken is a name in File whose value is a Discord token of the bot, but not the one with which it connects.
+	OtherToken string `json:"other_token,omitempty"`
 }
 
 // EnvVariable describes one environment variable of a worker.
@@ -13,6 +19,8 @@ type EnvVariable struct {
 	Name  string `json:"name"`
 	SetMS int64  `json:"set_ms"` // when it got its value, in Unix milliseconds
 	By    string `json:"by"`     // the name of the admin token that has set it
+	// SameInFile says that the replicated .env has this name with the same value.
+	SameInFile bool `json:"same_in_file,omitempty"`
 }
 
 // EnvChange asks to set and to remove environment variables, all at once.
@@ -31,6 +39,12 @@ type EnvChanged struct {
 	Version uint64 `json:"version"`
 }
 
+// EnvMarks asks to change which values are hidden in the bot's output, by the names of variables or in a .env file.
+type EnvMarks struct {
+	Plain []string `json:"plain,omitempty"`
+	Hide  []string `json:"hide,omitempty"`
+}
+
 // Env lists the worker's environment variables, without their values.
 func (c *Client) Env(ctx context.Context) (out Env, err error) {
 	return out, c.get(ctx, "/env", nil, &out)
@@ -40,4 +54,9 @@ func (c *Client) Env(ctx context.Context) (out Env, err error) {
 // its outcome.
 func (c *Client) ChangeEnv(ctx context.Context, change EnvChange) (out EnvChanged, err error) {
 	return out, c.post(ctx, "/env", change, &out)
+}
+
+// MarkEnv marks names as plain, or hides their values again, and returns the new list. It restarts nothing.
+func (c *Client) MarkEnv(ctx context.Context, marks EnvMarks) (out Env, err error) {
+	return out, c.post(ctx, "/env/marks", marks, &out)
 }

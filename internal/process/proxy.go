@@ -82,6 +82,10 @@ func (p *Process) openWorker() (err error) {
 	o.Nodes = []worker.Node{{Addr: p.proxyOptions.Local.Addr().String()}}
 	o.Key = p.proxyOptions.LocalSecret
 	o.Logger = p.node.Logger().Named("worker")
+	o.Hide = p.node.HideOutput
+	if hideOwn := p.o.Worker.Hide; hideOwn != nil {
+		o.Hide = func(line string) string { return p.node.HideOutput(hideOwn(line)) }
+	}
 	if err := p.openFolder(&o); err != nil {
 		return err
 	}

@@ -42,12 +42,19 @@ func New(secrets []string) func(string) string {
 // output, such as "production".
 var plainVariables = []string{"NODE_ENV", "TZ", "LANG", "LC_ALL", "LOG_LEVEL"}
 
-// ValuesOf returns the secrets of environment variables, which are given as NAME=value. Output is hidden line by line,
-// so each line of a value is a secret of its own.
-func ValuesOf(variables []string) (secrets []string) {
+// IsPlain reports whether the value of a name is no secret. marked are the names that the bot's owner has said so of.
+func IsPlain(name string, marked []string) bool {
+	return slices.Contains(plainVariables, name) || slices.Contains(marked, name)
+}
+
+// ValuesOf returns the secrets of environment variables, which are given as NAME=value. marked is as for IsPlain.
+// Output is hidden line by line, so each line of a value is a secret of its own. Programs also make line breaks of \n.
+func ValuesOf(variables, marked []string) (secrets []string) {
 	for _, pair := range variables {
-		if name, value, _ := strings.Cut(pair, "="); !slices.Contains(plainVariables, name) {
-			secrets = append(secrets, strings.Split(value, "\n")...)
+		if name, value, _ := strings.Cut(pair, "="); !IsPlain(name, marked) {
+			for line := range strings.SplitSeq(value, "\n") {
+				secrets = append(append(secrets, line), strings.Split(line, `\n`)...)
+			}
 		}
 	}
 	return secrets

@@ -22,3 +22,11 @@ func TestEveryFormIsHidden(t *testing.T) {
 		}
 	}
 }
+
+func TestValuesOfSparePlainNames(t *testing.T) {
+	t.Parallel()
+	hide := New(ValuesOf([]string{"A=line-one\nline-two", `B=part-one\npart-two`, "TZ=Europe", "C=marked"}, []string{"C"}))
+	if got := hide("line-two part-two Europe marked"); got != "[hidden] [hidden] Europe marked" {
+		t.Error(got)
+	}
+}

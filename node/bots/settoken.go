@@ -12,6 +12,7 @@ import (
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/configfile"
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/trust"
 )
@@ -83,6 +84,16 @@ func (a *Bots) checkToken(bot, token string) error {
 			"check that you copied the right bot's token, or select another bot with --bot")
 	}
 	return nil
+}
+
+// IsOtherToken implements admin.TokenComparer.
+func (a *Bots) IsOtherToken(bot, text string) bool {
+	b := a.named[bot]
+	if b == nil || !configfile.IsToken(text) {
+		return false
+	}
+	inUse := b.TokenNow()
+	return inUse != "" && text != inUse && userOf(text) == userOf(inUse)
 }
 
 // BotToken implements admin.BotTokens.

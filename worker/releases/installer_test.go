@@ -164,6 +164,19 @@ func TestInstallsAndCopiesGetTheClustersVariables(t *testing.T) {
 	}
 }
 
+func TestAPlainNameIsShownWithoutARestart(t *testing.T) {
+	b := newBed(t)
+	b.write(b.home, ".env", "CACHE_KEY=discord\nOTHER=#s3cret")
+	hide := b.place(b.send(bot, plain)).Hide
+	if got := hide("discord.js #s3cret"); got != "[hidden].js [hidden]" {
+		t.Errorf("at first: %s", got)
+	}
+	b.node.Must(t, &fsm.SetPlainNames{Bot: "b", Names: []string{"CACHE_KEY"}})
+	if got := hide("discord.js #s3cret"); got != "discord.js [hidden]" {
+		t.Errorf("with a plain name: %s", got)
+	}
+}
+
 func TestChangedFilesRefuseADeploy(t *testing.T) {
 	b := newBed(t)
 	b.deploy(bot, plain)

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/envfile"
@@ -15,9 +16,7 @@ import (
 const secretWords = `(?:token|secret|passw(?:or)?d|_pass|_key|apikey|_auth|credentials?)`
 
 var (
-	envName     = regexp.MustCompile(`\.env$|(^|/)\.env\.[^/]+$`)
-	exampleName = regexp.MustCompile(`(example|sample|template)[^/]*$`)
-	secretName  = regexp.MustCompile(`(?i)` + secretWords + `(_|$)`)
+	secretName = regexp.MustCompile(`(?i)` + secretWords + `(_|$)`)
 	// assignment matches a secret in a command, a URL's query or an .npmrc.
 	assignment = regexp.MustCompile(`(?i)(` + secretWords + `=)("[^"]*"|'[^']*'|[^\s&;` + "`" + `]+)`)
 	userInfo   = regexp.MustCompile(`://[^/\s]+@`)
@@ -31,34 +30,63 @@ var (
 // hider returns a function that removes secrets from the output of a release's install and program. That output is
 // shown to people who aren't allowed to read the bot's files. The secrets are the node's tokens, the values of `botnode
 // env` and in .env files, the values with telling names in variables and in the bot's small files, and whatever looks
-// like a credential in a URL or an assignment.
+// like a credential in a URL or an assignment. The function spares the names that are plain at the time of its call.
 func (in *Installer) hider(release, small fileset.Set) func(string) string {
 	env := &in.o.Worker.Environment
-	secrets := slices.Concat(env.Secrets, []string{env.Token}, secretsIn(small), redact.ValuesOf(in.variables()))
+	known := knownSecrets{
+		tokens: append(slices.Clone(env.Secrets), env.Token), settings: secretsIn(small), variables: in.variables(),
+	}
 	for _, pair := range env.Variables {
-		if name, value, _ := strings.Cut(pair, "="); secretName.MatchString(name) {
-			secrets = append(secrets, strings.Split(value, "\n")...)
+		if name, _, _ := strings.Cut(pair, "="); secretName.MatchString(name) {
+			known.settings = append(known.settings, redact.ValuesOf([]string{pair}, nil)...)
 		}
 	}
 	sets := []fileset.Set{release, small}
 	in.withBot(func(b *fsm.Bot) { sets = append(sets, b.Files.Set, b.Files.Put) })
 	for _, set := range sets {
 		for f := range set.All() {
-			if envName.MatchString(f.Path) && !exampleName.MatchString(f.Path) {
-				vars, _ := envfile.Parse(f.Reader()) // reading from memory can't fail
-				secrets = append(secrets, valuesOf(vars)...)
+			if envfile.HasName(f.Path) {
+				entries, _ := envfile.Decode(f.Reader()) // reading from memory can't fail
+				known.variables = append(known.variables, entries.Pairs()...)
 			}
 		}
 	}
-	known := redact.New(secrets)
 	return func(text string) string {
-		text = known(text)
+		var plain []string
+		in.withBot(func(b *fsm.Bot) { plain = b.Env.Plain })
+		text = known.hider(plain)(text)
 		if hide := in.o.Worker.Hide; hide != nil {
 			text = hide(text)
 		}
 		text = userInfo.ReplaceAllString(text, "://"+redact.Hidden+"@")
 		return assignment.ReplaceAllString(text, "${1}"+redact.Hidden)
 	}
+}
+
+// knownSecrets are the texts that an installer has found to hide.
+type knownSecrets struct {
+	tokens    []string
+	settings  []string // the values with telling names
+	variables []string // those of `botnode env` and of .env files, as NAME=value
+
+	mu    sync.Mutex // guards what follows
+	plain []string   // the names that hide spares
+	hide  func(string) string
+}
+
+// hider returns the function that hides the secrets, but not the values of plain names.
+func (k *knownSecrets) hider(plain []string) func(string) string {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.hide == nil || !slices.Equal(plain, k.plain) {
+		// A plain name may be a telling one too, as CACHE_KEY is. So the variables alone decide about their values.
+		values := redact.ValuesOf(k.variables, nil)
+		isValue := func(s string) bool { return slices.Contains(values, s) }
+		settings := slices.DeleteFunc(slices.Clone(k.settings), isValue)
+		k.hide = redact.New(slices.Concat(k.tokens, settings, redact.ValuesOf(k.variables, plain)))
+		k.plain = plain
+	}
+	return k.hide
 }
 
 // maxSettings is the size, in bytes, above which a file is taken for data, and isn't searched for secrets.
@@ -77,14 +105,6 @@ func secretsIn(set fileset.Set) (lines []string) {
 		for _, m := range setting.FindAllStringSubmatch(text, -1) {
 			lines = append(lines, linesOf(m[1])...)
 		}
-	}
-	return lines
-}
-
-// valuesOf returns the lines of the variables' values.
-func valuesOf(vars map[string]string) (lines []string) {
-	for _, value := range vars {
-		lines = append(lines, linesOf(value)...)
 	}
 	return lines
 }
