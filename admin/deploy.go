@@ -18,7 +18,7 @@ import (
 	"github.com/botnode/botnode/internal/fileset"
 )
 
-// The longest install, build or migration command, and the longest commit name, of a release, in bytes.
+// The longest command of a release, be it the bot's or one for a shell, and the longest commit name, in bytes.
 const (
 	maxShellCommand = 4 << 10
 	maxCommit       = 80
@@ -27,7 +27,8 @@ const (
 // releaseRoutes change a worker's code, and log who changed it.
 type releaseRoutes struct {
 	uploader
-	log *zap.Logger
+	log        *zap.Logger
+	ownCommand func(bot string) []string // see ServerOptions.WorkerCommand
 }
 
 func acceptsDeploys(b *fsm.Bot) error {
@@ -38,11 +39,11 @@ func acceptsDeploys(b *fsm.Bot) error {
 		"start the nodes with `botnode start ... --accept-deploys -- COMMAND`")
 }
 
-func listSums(q *request) error {
+func (r releaseRoutes) listSums(q *request) error {
 	var base fileset.Set
 	var current fsm.Release
 	out := api.ReleaseSums{Sums: []string{}, Paths: []string{}}
-	_, err := q.viewCommitted(func(b *fsm.Bot) error {
+	bot, err := q.viewCommitted(func(b *fsm.Bot) error {
 		base, _ = b.Base(fsm.ToRelease)
 		current, _ = b.Releases.Get(b.Releases.Current)
 		for _, n := range b.WorkerNodes() {
@@ -62,6 +63,11 @@ func listSums(q *request) error {
 	for f := range current.Set.All() {
 		out.CurrentPaths = append(out.CurrentPaths, f.Path)
 	}
+	out.Command = current.Command
+	if len(out.Command) == 0 && r.ownCommand != nil {
+		out.Command = r.ownCommand(bot)
+	}
+	q.state.View(func(s *fsm.State) { out.Rules = s.Rules })
 	return q.json(out)
 }
 
@@ -80,6 +86,10 @@ func (r releaseRoutes) deploy(q *request) error {
 			return err
 		}
 	}
+	reinstalls, err := q.reinstalls()
+	if err != nil {
+		return err
+	}
 	var replicated []string
 	var current fsm.Release
 	number, err := r.store(q, upload{
@@ -92,8 +102,11 @@ func (r releaseRoutes) deploy(q *request) error {
 					return had.Number, nil
 				}
 			}
-			q.rememberCommands(&cmd.Release, &had)
 			current, _ = b.Releases.Get(b.Releases.Current)
+			q.inherit(&cmd.Release, &had, &current)
+			if reinstalls {
+				cmd.Release.Reinstall = cmd.ID
+			}
 			replicated = filelist.Paths(b)
 			return 0, acceptsDeploys(b)
 		},
@@ -126,16 +139,20 @@ func (q *request) releaseInfo() (fsm.ReleaseInfo, error) {
 		Commit: query.Get("commit"), Install: query.Get("install"), Build: query.Get("build"),
 		By: q.sender(), At: time.Now().UnixMilli(),
 	}
-	err := q.onlyParameters("id", "commit", "install", "build", "migrate", "keep", "leave_files", "wait_ms")
+	err := q.onlyParameters("id", "commit", "install", "build", "migrate", "keep", "leave_files", "wait_ms",
+		"command", "reinstall")
 	if err != nil {
+		return info, err
+	}
+	if info.Command, err = q.workerCommand(); err != nil {
 		return info, err
 	}
 	limits := map[string]int{
 		"commit": maxCommit, "install": maxShellCommand, "build": maxShellCommand, "migrate": maxShellCommand,
 	}
 	for name, most := range limits {
-		if text := query.Get(name); len(text) > most || !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
-			return info, fmt.Errorf("%w: %s must be text of at most %d bytes", errs.ErrBadRequest, name, most)
+		if err := checkReleaseText(name, query.Get(name), most); err != nil {
+			return info, err
 		}
 	}
 	leave, err := q.boolean("leave_files")
@@ -143,8 +160,55 @@ func (q *request) releaseInfo() (fsm.ReleaseInfo, error) {
 	return info, err
 }
 
-// rememberCommands copies the install and the build command from the newest release, unless the request gives its own.
-func (q *request) rememberCommands(info *fsm.ReleaseInfo, newest *fsm.Release) {
+func checkReleaseText(name, text string, most int) error {
+	if len(text) > most || !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
+		return fmt.Errorf("%w: %s must be text of at most %d bytes", errs.ErrBadRequest, name, most)
+	}
+	return nil
+}
+
+// workerCommand returns the bot's command that a deploy gives, or nil. An error doesn't quote it.
+func (q *request) workerCommand() ([]string, error) {
+	words := q.URL.Query()["command"]
+	line := strings.Join(words, " ")
+	if line == "" {
+		return nil, nil
+	}
+	if words[0] == "" {
+		return nil, fmt.Errorf("%w: the command must begin with a program", errs.ErrBadRequest)
+	}
+	if err := checkReleaseText("command", line, maxShellCommand); err != nil {
+		return nil, err
+	}
+	return words, q.needsReleaseRules("a release's own command")
+}
+
+// reinstalls reports whether a deploy asks for a new install of the dependencies.
+func (q *request) reinstalls() (bool, error) {
+	asks, err := q.boolean("reinstall")
+	if err != nil || asks == nil || !*asks {
+		return false, err
+	}
+	return true, q.needsReleaseRules("reinstall")
+}
+
+func (q *request) needsReleaseRules(what string) (err error) {
+	q.state.View(func(s *fsm.State) {
+		if s.Rules < fsm.RulesReleaseCommand {
+			err = oldRules(s, what)
+		}
+	})
+	return err
+}
+
+// inherit fills in what the request leaves out. The install and the build command are those of the newest release, so
+// that they needn't be repeated after a failure. The bot's command and its dependencies are those of the current
+// release, so that a deploy doesn't bring back what was rolled back.
+func (q *request) inherit(info *fsm.ReleaseInfo, newest, current *fsm.Release) {
+	info.Reinstall = current.Reinstall
+	if !q.URL.Query().Has("command") {
+		info.Command = current.Command
+	}
 	if !q.URL.Query().Has("install") {
 		info.Install = newest.Install
 	}

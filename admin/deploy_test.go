@@ -128,3 +128,43 @@ func TestAnotherHostHasItsOwnCode(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestWhoSeesAReleasesCommand(t *testing.T) {
+	t.Parallel()
+	_, c := serveDeploys(t)
+	o := api.DeployOptions{Command: &[]string{"node", "bot.js", "--key=password"}}
+	_, err := c.Releases().Deploy(t.Context(), archiveOf("a", fileset.Regular, "x"), o)
+	must(t, err)
+	for token, want := range map[string]bool{"r": false, "o": false, "a": true, "d": true} {
+		got := ask(t, "GET", c.BaseURL+"/v1/releases?installs=1", "", "Authorization", "Bearer "+ofCluster(token)).body
+		if strings.Contains(got, "password") != want {
+			t.Errorf("%s sees %s", token, got)
+		}
+	}
+}
+
+func TestRefusedCommands(t *testing.T) {
+	t.Parallel()
+	_, c := serveDeploys(t)
+	for _, command := range [][]string{
+		{"", "password"}, {"node", "password\x00"}, {"node", "password\xff"}, {strings.Repeat("password", 600)},
+	} {
+		o := api.DeployOptions{Command: &command}
+		_, err := c.Releases().Deploy(t.Context(), archiveOf("a", fileset.Regular, "x"), o)
+		if !errors.Is(err, api.ErrBadRequest) || strings.Contains(err.Error(), "password") {
+			t.Errorf("%.20q: %v", command, err)
+		}
+	}
+}
+
+func TestTheNodeTellsThePhase(t *testing.T) {
+	t.Parallel()
+	_, c := serveDeploys(t)
+	_, err := c.Releases().Deploy(t.Context(), archiveOf("a", fileset.Regular, "x"), api.DeployOptions{ID: 7})
+	must(t, err)
+	for id, want := range map[uint64]string{7: api.PhaseInstalling, 8: api.PhaseFailed} {
+		if list, err := c.Releases().Follow(t.Context(), api.Rollout{Number: 1, ID: id}); list.Phase != want {
+			t.Errorf("id %d: %q, %v, want %q", id, list.Phase, err, want)
+		}
+	}
+}

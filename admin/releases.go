@@ -1,22 +1,27 @@
 package admin
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/admin/deployphase"
 	"github.com/botnode/botnode/admin/restartstep"
 	"github.com/botnode/botnode/fsm"
 )
 
 func listReleases(q *request) error {
-	installs, err := q.number("installs")
+	installs, installsErr := q.number("installs")
+	id, idErr := q.number("release_id")
+	crashes, crashesErr := q.number("crashes_before")
+	err := cmp.Or(installsErr, idErr, crashesErr)
 	if err != nil {
 		return err
 	}
-	// Only a trusted sender sees the output of installs, because an install may print a secret that its node doesn't
-	// recognise and so can't hide.
+	// Only a trusted sender sees the bot's commands and the output of installs, because either may have a secret that
+	// the node doesn't recognise and so can't hide.
 	trusted := q.needs(fsm.AdminDeploy) == nil || q.needs(fsm.AdminAll) == nil
 	out := api.ReleaseList{Releases: []api.Release{}}
 	var rules uint64
@@ -33,7 +38,7 @@ func listReleases(q *request) error {
 		out.NoFallback = b.NoFallback(rules)
 		out.NoCanary = b.WhyNoCanary()
 		for _, r := range rs.List() {
-			out.Releases = append(out.Releases, describeRelease(&r))
+			out.Releases = append(out.Releases, describeRelease(&r, trusted))
 		}
 		for _, n := range b.WorkerNodes() {
 			if installs != 0 {
@@ -44,6 +49,9 @@ func listReleases(q *request) error {
 	})
 	if err != nil {
 		return err
+	}
+	if q.URL.Query().Has("crashes_before") {
+		out.Phase = deployphase.Of(&out, api.Rollout{Number: installs, ID: id, CrashesBefore: crashes})
 	}
 	if !q.seesOutput() {
 		hideOutput(&out.Worker.Why)
@@ -86,12 +94,16 @@ func placesOf(worker *fsm.Consumer) string {
 	return strings.Join(slices.Compact(places), ", ")
 }
 
-func describeRelease(r *fsm.Release) api.Release {
-	return api.Release{
+func describeRelease(r *fsm.Release, trusted bool) api.Release {
+	out := api.Release{
 		Number: r.Number, ID: r.ID, State: r.State.String(), Why: r.Why, Commit: r.Commit, By: r.By, CreatedMS: r.At,
 		Files: r.Set.Files(), SizeBytes: r.Set.Size(), HasInstall: r.Install != "", HasBuild: r.Build != "",
 		Crashes: r.Crashes, Migration: migrationState(r.Migration), MigrationNode: r.Migration.Node,
 	}
+	if trusted && len(r.Command) > 0 {
+		out.Command = &r.Command
+	}
+	return out
 }
 
 func migrationState(m fsm.Migration) string {

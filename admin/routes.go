@@ -51,7 +51,7 @@ func (s *Server) routes() []route {
 	debug := debugRoutes{s.o.Debugger}
 	history := historyRoutes{b.History}
 	uploads := newUploader(b.Self)
-	releases := releaseRoutes{uploads, s.log}
+	releases := releaseRoutes{uploads, s.log, s.o.WorkerCommand}
 	files := fileRoutes{uploads, s.log}
 	env := envRoutes{b.TokenComparer, s.log}
 	execs := execRoutes{b.Execs, s.log}
@@ -109,7 +109,7 @@ func (s *Server) routes() []route {
 		{"DELETE /worker/lingering", fsm.AdminOperate, workerRoutes{s.log}.endLingering},
 		{"DELETE /worker", fsm.AdminOperate, workerRoutes{s.log}.remove},
 		{"GET /releases", fsm.AdminRead, listReleases},
-		{"GET /releases/sums", fsm.AdminDeploy, unlessHeld(listSums)},
+		{"GET /releases/sums", fsm.AdminDeploy, unlessHeld(releases.listSums)},
 		{"POST /releases", fsm.AdminDeploy, unlessHeld(releases.deploy)},
 		{"POST /releases/rollback", fsm.AdminDeploy, unlessHeld(releases.rollBack)},
 		{"POST /exec", fsm.AdminDeploy, unlessHeld(execs.start)},

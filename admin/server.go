@@ -58,7 +58,10 @@ type ServerOptions struct {
 	// Sealer encrypts logins with a key that all nodes share. If it is nil or has no key, a login
 	// is valid only at this node, and only until its process ends.
 	Sealer Sealer
-	Logger *zap.Logger
+	// WorkerCommand returns the command with which the node was started for a bot, or nil unless the node accepts
+	// deploys for that bot. Only a token with the deploy right gets to see it. May be nil.
+	WorkerCommand func(bot string) []string
+	Logger        *zap.Logger
 }
 
 // Server is a node's HTTP API.

@@ -74,6 +74,7 @@ func (a deployCommands) deploy() *cobra.Command {
 		Long: "Make a release of DIR, or of the working directory. Each node that has --accept-deploys installs it, " +
 			"and then the worker restarts, at a moment when no menu, form or question is in use. " +
 			"A release that fails is rolled back. " +
+			"The release runs the command that DIR's botnode-project.yaml has. " +
 			"Needs a token with the deploy right.\n\n" +
 			"Left out are what git ignores, installed dependencies, .env, .env.* and the replicated files. " +
 			"A first deploy offers to send files such as .env and config.json as secrets, " +
@@ -91,6 +92,8 @@ func (a deployCommands) deploy() *cobra.Command {
 		"shell `COMMAND` that installs the dependencies; '' goes by the lock file (default: as in the last release)")
 	fs.String("build", "",
 		"shell `COMMAND` to run after the install; '' for none (default: as in the last release)")
+	fs.BoolVar(&o.Reinstall, "reinstall", false,
+		"install the dependencies anew, even if no file has changed, to get the newest versions that the files allow")
 	fs.StringVar(&o.Migrate, "migrate", "",
 		"shell `COMMAND` to run once between the old process and the new one; if it fails, the old release and "+
 			"the replicated files come back. Only for this deploy")
@@ -113,6 +116,9 @@ func (a deployCommands) deploy() *cobra.Command {
 			from.Dir = args[0]
 		}
 		from.TokenFile, _ = a.env("BOTNODE_ADMIN_TOKEN_FILE")
+		if o.Command, err = a.projectCommand(from.Dir); err != nil {
+			return nil, err
+		}
 		r, err := newRollout(ctx, n)
 		if err != nil {
 			return nil, err
@@ -146,6 +152,9 @@ func (a deployCommands) deploy() *cobra.Command {
 // deploy reads a bot's folder, completes the plan, and only then sends the secrets and the release.
 func (r *rollout) deploy(ctx context.Context, from pack.Options, plan *deployPlan) error {
 	base, err := r.pack(ctx, from)
+	if err == nil {
+		err = plan.fitTo(&base)
+	}
 	if err == nil {
 		err = r.checkMoves(ctx, &base, plan.options)
 	}

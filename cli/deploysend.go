@@ -84,6 +84,10 @@ func (r *rollout) send(ctx context.Context, base *api.ReleaseSums, o api.DeployO
 	r.id = rand.Uint64() | 1
 	o.ID = r.id
 	o.Commit = pack.Commit(ctx, r.packed.Dir)
+	if o.Commit != "" && isFirstDeploy(&r.list) {
+		r.warnf("a release is no git checkout: from now on `git pull` doesn't update the bot, " +
+			"even if the bot runs it itself. Pull here, and run `botnode deploy`\n")
+	}
 	return r.upload(ctx, func(ctx context.Context, c *api.Client) (err error) {
 		archive := filetar.Stream(set, known)
 		defer func() { _ = archive.Close() }()

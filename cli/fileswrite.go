@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/admin/deployphase"
 	"github.com/botnode/botnode/admin/filelist"
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/fileset"
@@ -113,7 +114,7 @@ func putFiles(ctx context.Context, n *anyNode, set fileset.Set) (now api.FileLis
 func awaitWorker(ctx context.Context, n *anyNode, crashes uint64) (api.FileList, error) {
 	now, err := awaitFiles(ctx, n, func(l *api.FileList) bool {
 		active := l.Worker.Where != ""
-		keepsCrashing := l.Worker.Crashes >= crashes+startCrashes
+		keepsCrashing := l.Worker.Crashes >= crashes+deployphase.StartCrashes
 		reasonKnown := !l.Worker.Crashing
 		hasFailed := keepsCrashing && reasonKnown
 		return active || hasFailed || l.Worker.Stopped

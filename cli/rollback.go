@@ -42,6 +42,7 @@ func (a deployCommands) rollback() *cobra.Command {
 			return rolloutResult{Current: r.list.Current, Worker: r.list.Worker}, err
 		}
 		r.warnOfMigratedFiles(r.number)
+		r.tellOfEarlierCommand()
 		return r.follow(ctx, 0)
 	})
 }
@@ -97,7 +98,9 @@ func (a deployCommands) showReleases(list api.ReleaseList) {
 		created := time.UnixMilli(r.CreatedMS).Local().Format(time.DateTime)
 		t.add(r.Number, r.State, orDash(r.Commit), created, r.By, r.Files, bytesText(uint64(r.SizeBytes)), r.Why)
 	}
-	a.printf("%s\n%s\n", t, visible(servingText(&list)))
+	a.printf("%s\n", t)
+	a.showCommands(list.Releases)
+	a.printf("%s\n", visible(servingText(&list)))
 }
 
 // findRelease returns the release with this number. If the list doesn't have it, only the result's Number is set.

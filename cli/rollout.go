@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/admin/deployphase"
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/pack"
 	"github.com/botnode/botnode/internal/pause"
@@ -26,9 +26,6 @@ const (
 	// recoveryWait is how long a failed deploy waits for the previous release to serve again. The failed process has
 	// ten seconds to exit, and its last lines of output are known only then.
 	recoveryWait = 15 * time.Second
-	// startCrashes is the number of crashes after which a command stops waiting for the worker to start, in cases where
-	// the cluster has nothing to roll back to. A single crash isn't enough, because it may be the death of a node.
-	startCrashes = 2
 	// startingWait is how long a command waits for a node that may have just started.
 	startingWait = 5 * time.Second
 
@@ -98,12 +95,22 @@ func (r *rollout) askStartingNode(ctx context.Context, mayPass func(error) bool,
 	}
 }
 
+func (r *rollout) followed() api.Rollout {
+	return api.Rollout{Number: r.number, ID: r.id, CrashesBefore: r.before.Worker.Crashes}
+}
+
+func (r *rollout) release() api.Release { return deployphase.Release(&r.list, r.followed()) }
+
 func (r *rollout) readList(ctx context.Context, c *api.Client) error {
-	list, err := c.Releases().Progress(ctx, r.number)
-	if err == nil {
-		r.list = list
+	list, err := c.Releases().Follow(ctx, r.followed())
+	if err != nil {
+		return err
 	}
-	return err
+	if list.Phase == "" { // the node has an older botnode
+		list.Phase = deployphase.Of(&list, r.followed())
+	}
+	r.list = list
+	return nil
 }
 
 // until polls the releases and shows the installs, until done returns true.
@@ -127,142 +134,108 @@ func (r *rollout) until(ctx context.Context, done func() bool) error {
 	}
 }
 
-// release returns the release that the rollout follows. Number 0 stands for the code in the nodes' own folders. The
-// cluster keeps no state for that code, so its state is derived from the worker's.
-func (r *rollout) release() api.Release {
-	found := findRelease(&r.list, r.number)
-	w := r.list.Worker
-	ownCodeReplaced := r.number == 0 && r.list.Current != 0
-	switch {
-	case found.ID != r.id, ownCodeReplaced:
-		return api.Release{Number: r.number, State: api.ReleaseCancelled, Why: "a restore or a deploy took its place"}
-	case r.number != 0:
-		return found
-	case w.Where != "" && w.Release == 0:
-		return api.Release{State: api.ReleaseLive}
-	case w.Crashes >= r.before.Worker.Crashes+startCrashes:
-		return api.Release{State: api.ReleaseStartFailed, Why: w.Why}
-	}
-	return api.Release{State: api.ReleaseStarting}
-}
-
-func (r *rollout) is(state string) bool { return r.release().State == state }
-
-// serves reports whether the release's state says that it serves, whether or not a process is running right now.
-func (r *rollout) serves() bool { return r.is(api.ReleaseTrial) || r.is(api.ReleaseLive) }
-
-// awaitsResume reports whether the release is the current one, but can't serve because the bot is stopped.
-func (r *rollout) awaitsResume() bool {
-	isCurrent := r.is(api.ReleaseStarting) || r.serves()
-	isMigrating := r.release().Migration == api.MigrationDue // a migration doesn't wait for the resume
-	return isCurrent && !isMigrating && r.list.Worker.Stopped
-}
-
-// staysDespiteCrashes reports whether the release has failed its trial, but has nothing to be rolled back to.
-func (r *rollout) staysDespiteCrashes() bool {
-	return r.is(api.ReleaseTrial) && r.release().Crashes >= fsm.TrialCrashes
-}
-
 func (r *rollout) follow(ctx context.Context, watch time.Duration) (any, error) {
 	if err := r.awaitStart(ctx); err != nil {
 		return nil, err
 	}
-	if watch > 0 && r.is(api.ReleaseTrial) && !r.awaitsResume() {
-		r.printf("watching it for up to %s\n", durationText(watch))
-		end := time.Now().Add(watch)
-		over := func() bool { return !r.is(api.ReleaseTrial) || r.staysDespiteCrashes() || time.Now().After(end) }
-		if err := r.until(ctx, over); err != nil {
-			return nil, err
-		}
+	if err := r.watchTrial(ctx, watch); err != nil {
+		return nil, err
 	}
 	err := r.outcome(ctx)
 	return rolloutResult{r.release(), r.list.Current, r.list.Worker}, err
 }
 
 func (r *rollout) awaitStart(ctx context.Context) error {
-	told := ""
 	if step := r.before.Worker.Restart; step != nil && step.Step == api.StepCanary && r.number > r.before.Current {
 		r.printf("release %d is still in its canary, and gives way to this one\n", r.before.Current)
 	}
+	toldPhase := ""
 	hasToldOfCanary := false
-	usersWait := r.before.Worker.Where != "" || r.before.Current != 0 // before a first deploy, no users are waiting
-	err := r.until(ctx, func() bool {
+	return r.until(ctx, func() bool {
 		if why := r.list.NoCanary; why != "" && !hasToldOfCanary {
 			hasToldOfCanary = true
 			r.printf("this deploy has no canary, and reaches all parts at once, because %s\n", visible(why))
 		}
-		if r.awaitsResume() {
-			return true
+		switch phase := r.list.Phase; phase {
+		case api.PhaseInstalling, api.PhaseStarting:
+			if phase != toldPhase {
+				toldPhase = phase
+				r.printf("%s is %s\n", visible(releaseTitle(r.release())), phase)
+			}
+			if phase == api.PhaseStarting {
+				r.showRestart()
+			}
+			return false
+		case api.PhaseRestarting:
+			r.showRestart()
+			return false
+		case api.PhaseServing, api.PhaseCrashing:
+			r.printf("%s after %s\n", visible(servingText(&r.list)), durationText(time.Since(r.begun)))
 		}
-		now := r.release()
-		waits := now.State == api.ReleaseInstalling || now.State == api.ReleaseStarting
-		if waits && now.State != told {
-			told = now.State
-			r.printf("%s is %s\n", visible(releaseTitle(now)), now.State)
-		}
-		// A rollback that cancels a deploy makes the previous release live at once, even if its process has ended.
-		// The rollout then waits for a new process, unless that keeps crashing.
-		keepsCrashing := r.list.Worker.Crashes >= r.before.Worker.Crashes+startCrashes
-		awaitsProcess := r.serves() && r.list.Worker.Where == "" && !keepsCrashing
-		// Parts that keep crashing end a trial by themselves.
-		mayGiveUp := keepsCrashing && (!r.is(api.ReleaseTrial) || r.staysDespiteCrashes())
-		awaitsParts := r.serves() && hasPartsToGo(r.list.Worker.Restart) && !mayGiveUp
-		awaitsProcess = awaitsProcess || awaitsParts
-		starting := now.State == api.ReleaseStarting || awaitsProcess
-		if starting && usersWait {
-			r.restart.show(r.list.Worker.Restart)
-		} else if starting {
-			r.restart.showFirstStart()
-		}
-		return !waits && !awaitsProcess
+		return true
 	})
-	if err == nil && r.serves() && !r.awaitsResume() {
-		r.printf("%s after %s\n", visible(servingText(&r.list)), durationText(time.Since(r.begun)))
-	}
-	return err
 }
+
+func (r *rollout) showRestart() {
+	if r.before.Worker.Where == "" && r.before.Current == 0 { // before a first deploy, no users are waiting
+		r.restart.showFirstStart()
+		return
+	}
+	r.restart.show(r.list.Worker.Restart)
+}
+
+// watchTrial waits for the end of the release's trial, for at most the time of --watch.
+func (r *rollout) watchTrial(ctx context.Context, watch time.Duration) error {
+	if watch <= 0 || !r.isOnTrial() || r.list.Phase == api.PhaseStopped {
+		return nil
+	}
+	r.printf("watching it for up to %s\n", durationText(watch))
+	end := time.Now().Add(watch)
+	return r.until(ctx, func() bool {
+		return !r.isOnTrial() || r.list.Phase == api.PhaseCrashing || time.Now().After(end)
+	})
+}
+
+func (r *rollout) isOnTrial() bool { return r.release().State == api.ReleaseTrial }
 
 // outcome returns nil if the release has served, and else says why not, and what runs now.
 func (r *rollout) outcome(ctx context.Context) error {
-	failure, failed := deployFailures[r.release().State]
-	switch {
-	case r.awaitsResume():
-		r.printf("%s is installed\n%s\n",
-			visible(releaseTitle(r.release())), visible(servingText(&r.list)))
-		if r.restart.told.Step == api.StepCanary {
-			r.printf("it hasn't passed its canary, which begins anew then, and may roll it back\n")
-		}
-	case r.staysDespiteCrashes():
+	switch r.list.Phase {
+	case api.PhaseRecovering, api.PhaseFailed:
+		return r.failure(ctx)
+	case api.PhaseCrashing:
 		err := fmt.Errorf("%s keeps crashing: %s\nit isn't rolled back, because %s",
 			releaseTitle(r.release()), r.list.Worker.Why, cmp.Or(r.list.NoFallback, "no node could run the older code"))
 		return errs.WithHint(codedError{err, exitCrashed}, cmp.Or(r.missedHint(), hintWorkerOutput))
-	case r.is(api.ReleaseTrial) && r.list.NoFallback != "":
-		r.printf("it isn't rolled back if it keeps crashing, because %s\n", visible(r.list.NoFallback))
-	case r.is(api.ReleaseTrial):
-		r.printf("it is rolled back if it keeps crashing in its first minutes\n")
-	case r.is(api.ReleaseReplaced):
+	case api.PhaseStopped:
+		r.printf("%s is installed\n%s\n", visible(releaseTitle(r.release())), visible(servingText(&r.list)))
+		if r.restart.told.Step == api.StepCanary {
+			r.printf("it hasn't passed its canary, which begins anew then, and may roll it back\n")
+		}
+	case api.PhaseReplaced:
 		r.printf("release %d has served, and another has replaced it\n", r.number)
+	default:
+		if r.isOnTrial() && r.list.NoFallback != "" {
+			r.printf("it isn't rolled back if it keeps crashing, because %s\n", visible(r.list.NoFallback))
+		} else if r.isOnTrial() {
+			r.printf("it is rolled back if it keeps crashing in its first minutes\n")
+		}
 	}
-	if !failed {
-		return nil
-	}
+	return nil
+}
+
+// failure waits until the code before a failed release serves again, and returns the command's error.
+func (r *rollout) failure(ctx context.Context) error {
+	failure := deployFailures[r.release().State]
 	ctx, cancel := context.WithTimeout(ctx, recoveryWait)
 	defer cancel()
-	_ = r.until(ctx, func() bool { // after a timeout, the text says what is missing
-		if r.is(api.ReleaseCancelled) && r.list.Next != 0 { // the deploy that took its place reports by itself
-			return true
-		}
-		if r.list.Worker.Crashing {
-			return false
-		}
-		active := r.list.Worker.Where != "" && !hasPartsToGo(r.list.Worker.Restart)
-		nothingToRun := r.list.Current == 0 && !r.list.OwnCode
-		return active || nothingToRun || r.list.Worker.Stopped
-	})
+	// After a timeout, the text says what is missing.
+	_ = r.until(ctx, func() bool { return r.list.Phase != api.PhaseRecovering })
 	now := r.release()
 	if now.Migration == api.MigrationDone {
 		r.warnOfMigratedFiles(now.Number - 1)
 	}
 	text := fmt.Sprintf("%s %s: %s\n%s", releaseTitle(now), failure.what, now.Why, servingText(&r.list))
-	return errs.WithHint(codedError{errors.New(text), failure.code}, cmp.Or(r.missedHint(), failure.hint))
+	return errs.WithHint(codedError{errors.New(text), cmp.Or(failure.code, errs.ExitFailed)},
+		cmp.Or(r.missedHint(), failure.hint))
 }

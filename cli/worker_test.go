@@ -48,6 +48,7 @@ func onWorkerBed(t *testing.T, holdRules uint64, test func(*workerBed)) {
 		}, "joe")
 		host := b.lab.Net().Host()
 		o := admin.ServerOptions{Listener: simtest.Listen(t, host), Backend: b.lab.Node("joe").Admin()}
+		o.WorkerCommand = func(string) []string { return []string{"node", "bot.js"} }
 		server, err := admin.NewServer(o)
 		b.must(err)
 		server.Start()

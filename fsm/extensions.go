@@ -35,6 +35,8 @@ const (
 	extensionFullDisks     uint64 = 26
 	extensionLastRestarts  uint64 = 27
 	extensionPlainNames    uint64 = 30
+
+	extensionReleaseAdditions uint64 = 31
 )
 
 // extensions lists the state's extensions by number.
@@ -68,6 +70,7 @@ func (s *State) extensions() []extension {
 		{extensionFullDisks, s.anyDiskFacts(), s.encodeFullDisks, s.decodeFullDisks},
 		{extensionLastRestarts, s.anyLastRestart(), s.encodeLastRestarts, s.decodeLastRestarts},
 		{extensionPlainNames, s.anyPlainNames(), s.encodePlainNames, s.decodePlainNames},
+		{extensionReleaseAdditions, s.anyReleaseAdditions(), s.encodeReleaseAdditions, s.decodeReleaseAdditions},
 	}
 }
 

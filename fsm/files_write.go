@@ -111,6 +111,7 @@ func (c *WriteFiles) encode(w *writer) {
 	w.string(c.Sum)
 	w.bytes(c.Patch)
 	c.encodeMigrate(w)
+	c.encodeAdditions(w)
 	c.Wait.encodeLast(w)
 }
 
@@ -128,6 +129,7 @@ func (c *WriteFiles) decode(r *reader) {
 	c.Sum = r.string()
 	c.Patch = r.bytes()
 	c.decodeMigrate(r)
+	c.decodeAdditions(r)
 	c.Wait.decodeLast(r)
 	if c.To >= targets || c.ID == 0 {
 		r.fail("a patch of files has an unknown target, or no id")

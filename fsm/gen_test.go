@@ -560,6 +560,7 @@ func (g *gen) files(b *Bot, cp Copy) Command {
 	head := WriteFiles{Bot: b.Name, To: to, Rev: g.near(rev), ID: g.requests, Claim: b.Files.Claim, Paths: dataPaths}
 	head.Wait = WaitLimit(g.n("wait", -1, 1))
 	head.Migrate = "migrate"[:g.n("migrate", 0, 1)]
+	head.Release = []ReleaseInfo{{}, {Command: []string{"node", "a.js"}}, {Reinstall: 7}}[g.n("additions", 0, 2)]
 	next, _ := b.Releases.Get(b.Releases.Next)
 	exec := ExecRef{b.Name, g.requests, cp.Node}
 	if execs := b.Execs(); len(execs) > 0 {

@@ -54,6 +54,12 @@ type ReleaseInfo struct {
 	Install, Build string
 	// LeavesFiles allows the deploy to replace files that the bot has changed.
 	LeavesFiles bool
+	// Command is the worker's program and its arguments. Without one, each node runs the command that it was started
+	// with.
+	Command []string
+	// Reinstall is the ID of the release that has last had the dependencies installed anew, or 0. Only releases with
+	// the same value share an install.
+	Reinstall uint64
 }
 
 // Release is one version of a worker's code.
@@ -165,6 +171,9 @@ func (n *WorkerNode) obstacleFor(release uint64) (ObstacleKind, string) {
 // addRelease checks a new release, gives it the next number, and begins to deploy it.
 func (b *Bot) addRelease(s *State, r Release, wait WaitLimit) Result {
 	rs := &b.Releases
+	if r.hasAdditions() && !s.hasRules(RulesReleaseCommand) {
+		return needsRules(RulesReleaseCommand)
+	}
 	if b.isMigrating() {
 		return refused("the migration of another deploy is running; wait, or end it with `botnode rollback`")
 	}

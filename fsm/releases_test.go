@@ -3,6 +3,7 @@ package fsm
 import (
 	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"strings"
 	"testing"
 )
@@ -136,4 +137,25 @@ func TestPutEndsATrial(t *testing.T) {
 	b.wantReleases("replaced trial")
 	b.must(raise(3, CopyGone))
 	b.wantReleases("replaced live")
+}
+
+func TestAReleaseKeepsItsCommand(t *testing.T) {
+	info := ReleaseInfo{Command: []string{"node", "", "a b.js"}, Reinstall: 7}
+	for _, wait := range []WaitLimit{DefaultWait, NoWait, 1, 5000} {
+		for _, migrate := range []string{"", "migrate"} {
+			sent := &WriteFiles{To: ToRelease, ID: 1, Release: info, Wait: wait, Migrate: migrate, Patch: []byte("p")}
+			if _, got, err := Decode(Encode(1, sent)); err != nil || !reflect.DeepEqual(got, sent) {
+				t.Errorf("%+v, %v, want %+v", got, err, sent)
+			}
+		}
+	}
+	b := deployBench(t)
+	deploy := b.parts(ToRelease, filesOf("a b.js", ""))[0].(*WriteFiles)
+	deploy.Release = info
+	b.must(deploy)
+	b.throughSnapshot()
+	all := b.bot().Releases.List()
+	if all[1].hasAdditions() || !reflect.DeepEqual(all[2].ReleaseInfo, info) {
+		t.Errorf("%+v", all)
+	}
 }

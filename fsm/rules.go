@@ -118,6 +118,9 @@ const RulesInterruptions = 10
 // RulesCanaryEvidence are the first rules under which the list of errors counts users by release.
 const RulesCanaryEvidence = 10
 
+// RulesReleaseCommand are the first rules under which a release may have a command, and may ask for a new install.
+const RulesReleaseCommand = 10
+
 // RulesSharedWait are the first rules under which the parts of a worker share one limit for their quiet moments.
 const RulesSharedWait = 10
 

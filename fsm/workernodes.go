@@ -67,7 +67,7 @@ func (s InstallState) String() string {
 // Install is the progress of one node in installing one release.
 type Install struct {
 	State InstallState
-	Why   string // what the node is doing, or why the install has failed
+	Why   string // what the node is doing, why the install has failed, or a note on one that is done
 	// Output is the end of what the install's commands have printed. Printed counts all bytes that they have printed.
 	Output  string
 	Printed uint64

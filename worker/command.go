@@ -64,6 +64,14 @@ func WorkingDir() string {
 	return dir
 }
 
+// commandIn returns the worker's command for a place: that of the place's release, or else the supervisor's own.
+func (o *Options) commandIn(at *Place) []string {
+	if len(at.Command) > 0 {
+		return at.Command
+	}
+	return o.Command
+}
+
 // command returns the command that starts a copy of the worker's program, or an exec, in a place. It reaches its node
 // at url, and authenticates there with key.
 func (s *Supervisor) command(words []string, at *Place, url, key string) *exec.Cmd {

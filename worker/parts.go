@@ -49,7 +49,7 @@ func (s *Supervisor) copyCommand(at *Place, url, key string) (*exec.Cmd, error) 
 	case at.Part != nil && at.Part.Count > 0:
 		return s.rangeCommand(at, url, key), nil
 	}
-	cmd := s.command(s.o.Command, at, url, key)
+	cmd := s.command(s.o.commandIn(at), at, url, key)
 	if at.Spreads {
 		cmd.Env = append(cmd.Env, link.EnvDir+"="+at.folder(), link.EnvGiven+"="+hashesOf(cmd.Env))
 	}
@@ -87,7 +87,7 @@ func (s *Supervisor) rangeCommand(at *Place, url, key string) *exec.Cmd {
 	placeholders := strings.NewReplacer("{part}", strconv.Itoa(part.Number), "{parts}", strconv.Itoa(part.Count),
 		"{first}", ids[0], "{last}", ids[len(ids)-1], "{shards}", shards, "{total}", total)
 
-	cmd := s.command(replaceIn(s.o.Command, placeholders), at, url, key)
+	cmd := s.command(replaceIn(s.o.commandIn(at), placeholders), at, url, key)
 	own := []string{envShards + "=[" + shards + "]", envShardCount + "=" + total}
 	for _, pair := range cmd.Env {
 		if filled := placeholders.Replace(pair); filled != pair && !strings.ContainsFunc(pair, unicode.IsSpace) {

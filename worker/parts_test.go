@@ -89,3 +89,20 @@ func TestLaunchWithoutACommand(t *testing.T) {
 		}
 	}
 }
+
+func TestAReleasesCommandReplacesTheSupervisors(t *testing.T) {
+	s, err := New(Options{Command: []string{"env", "old"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	for want, part := range map[string]*link.Part{"{shards}": nil, "3,4": {Shards: []int{3, 4}, Total: 8, Count: 4}} {
+		at := Place{Command: []string{"echo", "{shards}"}, Part: part}
+		if cmd, err := s.copyCommand(&at, "", copyKey); err != nil || !slices.Equal(cmd.Args, []string{"echo", want}) {
+			t.Errorf("%v, %v, want echo %s", cmd, err, want)
+		}
+	}
+	if err := s.o.CheckRuntime(&Place{Command: []string{"no-such-program"}}); err == nil {
+		t.Error("the check has looked for the supervisor's program")
+	}
+}

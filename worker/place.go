@@ -26,6 +26,8 @@ type Place struct {
 	Release uint64
 	// Dir is the copy's working directory, without symbolic links; "" for the supervisor's own.
 	Dir string
+	// Command is the release's own command, which replaces Options.Command. May be nil.
+	Command []string
 	// Files are the paths that are replicated while the copy runs, relative to Dir. The Keeper only reads them.
 	Files []string
 	// Bin are folders that come first in the copy's PATH.

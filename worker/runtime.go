@@ -15,7 +15,7 @@ import (
 // CheckRuntime returns why the worker's command couldn't be started in a place: its program is missing, or the
 // interpreter that the program's #! line names. It starts nothing, and so can't tell what a script would go on to run.
 func (o *Options) CheckRuntime(at *Place) error {
-	program, err := at.lookPath(at.relocate(o.Command, o.Dir)[0])
+	program, err := at.lookPath(at.relocate(o.commandIn(at), o.Dir)[0])
 	if err != nil {
 		return err
 	}

@@ -28,7 +28,7 @@ const (
 
 // Options configure a Supervisor. Command, Nodes and Key are required.
 type Options struct {
-	// Command is the worker's program and its arguments.
+	// Command is the worker's program and its arguments, unless a copy's Place has another.
 	Command []string
 	// Dir is the folder in which copies start; "" for WorkingDir. Its symbolic links are followed anew at each start.
 	Dir string

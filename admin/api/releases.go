@@ -37,6 +37,27 @@ const (
 	MigrationDone = "done"
 )
 
+// The values of ReleaseList.Phase.
+const (
+	PhaseInstalling = "installing" // the nodes are installing the release
+	PhaseStarting   = "starting"   // the release is the current one, and hasn't served yet
+	PhaseRestarting = "restarting" // the release has served, but its process, or one of its parts, is yet to start
+	PhaseStopped    = "stopped"    // the release is the current one, and starts when the bot is resumed
+	PhaseServing    = "serving"    // the release is live or on trial, and there is no start to wait for
+	PhaseCrashing   = "crashing"   // the release has failed its trial, and has nothing to be rolled back to
+	PhaseReplaced   = "replaced"   // the release has served, and another has followed
+	PhaseRecovering = "recovering" // the release has failed, and the code before it doesn't serve again yet
+	PhaseFailed     = "failed"     // the release has failed, and its State says how
+)
+
+// Rollout names a deploy or a rollback that a client follows.
+type Rollout struct {
+	// Number is that of the release. ID tells it from another that gets the same number after a restore; 0 for any.
+	Number, ID uint64
+	// CrashesBefore is Serving.Crashes as it was before the rollout, so that only later crashes count.
+	CrashesBefore uint64
+}
+
 // ReleaseList is the answer to GET /v1/releases. The number 0 stands for the code in the nodes' own folders.
 type ReleaseList struct {
 	// Revision rises with each deploy and each rollback that is asked for.
@@ -59,6 +80,8 @@ type ReleaseList struct {
 	// Installs has the progress of the release that ReleaseClient.Progress asked for, on each living node that has the
 	// worker's command.
 	Installs []NodeInstall `json:"installs,omitempty"`
+	// Phase says how far the rollout has got that ReleaseClient.Follow asked for. Older nodes leave it out.
+	Phase string `json:"phase,omitempty"`
 }
 
 // Serving says what a worker runs.
@@ -96,6 +119,9 @@ type Release struct {
 	// aren't shown, because they may contain a password.
 	HasInstall bool `json:"has_install"`
 	HasBuild   bool `json:"has_build"`
+	// Command is the bot's command in this release, or nil if each node runs its own. It is shown only to a token with
+	// the deploy or the admin right. The pointer keeps Release comparable.
+	Command *[]string `json:"command,omitempty"`
 	// Migration is "" for a release without a migration. MigrationNode is the node that was given the migration, whose
 	// output is that of the Exec with this node and the release's ID.
 	Migration     string `json:"migration,omitempty"`
@@ -108,7 +134,7 @@ type Release struct {
 type NodeInstall struct {
 	Node  string `json:"node"`
 	State string `json:"state"`         // waiting, running, done, failed, refused, cancelled, skipped
-	Why   string `json:"why,omitempty"` // what the node is doing, or why the install has failed
+	Why   string `json:"why,omitempty"` // what the node is doing, why the install has failed, or a note on it
 	// Output is the end of what the install and build commands have printed. Printed counts all bytes that they have
 	// printed. Both are shown only to a token with the deploy or the admin right.
 	Output  string `json:"output,omitempty"`
@@ -126,6 +152,10 @@ type ReleaseSums struct {
 	CurrentPaths []string `json:"current_paths,omitempty"`
 	// StateFiles are the files that the nodes have seen the bot write, and that aren't replicated.
 	StateFiles []string `json:"state_files,omitempty"`
+	// Command is the bot's command now: that of the current release, or else that of the node which answers, if it
+	// accepts deploys. Rules is the rules version in force. Older nodes leave out both.
+	Command []string `json:"command,omitempty"`
+	Rules   uint64   `json:"rules,omitempty"`
 }
 
 // DeployOptions describe a new release.
@@ -137,6 +167,12 @@ type DeployOptions struct {
 	// Install is a shell command that replaces the install command which the lock file implies. Build is a shell
 	// command that runs after the install. For both, nil keeps the command of the newest release, and "" removes it.
 	Install, Build *string
+	// Command is the bot's program and its arguments. nil keeps the command of the current release, and with an empty
+	// list each node runs its own. It needs rules version 10.
+	Command *[]string
+	// Reinstall has each node install the dependencies anew, even if it could reuse an install. It needs rules
+	// version 10.
+	Reinstall bool
 	// Migrate is a shell command that runs once, between the old release's process and the new one's, or "". No later
 	// release inherits it.
 	Migrate string
@@ -153,7 +189,7 @@ type DeployOptions struct {
 // Releases returns the client of the worker's releases.
 func (c *Client) Releases() ReleaseClient { return ReleaseClient{c} }
 
-// ReleaseClient calls the routes of a worker's releases. All but List and Progress need AdminDeploy.
+// ReleaseClient calls the routes of a worker's releases. All but List, Progress and Follow need AdminDeploy.
 type ReleaseClient struct{ c *Client }
 
 // List returns the releases that are kept, as the node knows them.
@@ -164,6 +200,15 @@ func (r ReleaseClient) List(ctx context.Context) (out ReleaseList, err error) {
 // Progress is a linearizable List, with the installs of a release unless number is 0.
 func (r ReleaseClient) Progress(ctx context.Context, number uint64) (out ReleaseList, err error) {
 	q := url.Values{"installs": {wire.Number(number)}, "consistency": {"linearizable"}}
+	return out, r.c.get(ctx, "/releases", q, &out)
+}
+
+// Follow is Progress with the phase of a rollout.
+func (r ReleaseClient) Follow(ctx context.Context, rollout Rollout) (out ReleaseList, err error) {
+	q := url.Values{
+		"installs": {wire.Number(rollout.Number)}, "release_id": {wire.Number(rollout.ID)},
+		"crashes_before": {wire.Number(rollout.CrashesBefore)}, "consistency": {"linearizable"},
+	}
 	return out, r.c.get(ctx, "/releases", q, &out)
 }
 
@@ -180,6 +225,15 @@ func (r ReleaseClient) Deploy(ctx context.Context, archive io.Reader, o DeployOp
 		if command != nil {
 			q.Set(name, *command)
 		}
+	}
+	if o.Command != nil {
+		q.Set("command", "") // stands for the empty list
+		if len(*o.Command) > 0 {
+			q["command"] = *o.Command
+		}
+	}
+	if o.Reinstall {
+		q.Set("reinstall", "true")
 	}
 	if o.Migrate != "" {
 		q.Set("migrate", o.Migrate)

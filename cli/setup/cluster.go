@@ -30,6 +30,8 @@ type cluster struct {
 	hasBotToken bool
 	// hasReleases says that somebody has deployed, and served that the bot has run with a release.
 	hasReleases, served bool
+	// command is that of the current release, or nil if the nodes run their own.
+	command []string
 	// knowsProject says that the cluster has issued the project's tokens, and hasn't revoked them.
 	knowsProject bool
 }
@@ -104,7 +106,7 @@ func (r *run) readCluster(ctx context.Context, client *api.Client) (*cluster, er
 		return ok && slices.ContainsFunc(tokens, func(t api.Token) bool { return t.Name == own.Name })
 	}
 	return &cluster{
-		status: st, hasBotToken: token.Sealed,
+		status: st, hasBotToken: token.Sealed, command: currentCommand(&releases),
 		hasReleases:  len(releases.Releases) > 0,
 		served:       slices.ContainsFunc(releases.Releases, hasServed),
 		knowsProject: issued(r.secrets.AdminToken) && issued(r.secrets.DeployToken),

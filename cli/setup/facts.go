@@ -24,6 +24,8 @@ type facts struct {
 	known       project.Secrets
 	fileHosts   []ssh.Host // of the project file; none if there is no such file
 	fileCommand []string
+	// namesCommand says that request.Command is from the command line, and not from the project file.
+	namesCommand bool
 
 	machines []*machine
 	// cluster is nil if no member has answered that has a leader. clusterErr says why, if any member is running.

@@ -23,7 +23,7 @@ const lookTimeout = 4 * time.Minute
 func (r *run) look(ctx context.Context) (*facts, error) {
 	f := &facts{
 		request: r.Options, own: ownBuild(r.Version), bot: r.bot, botID: botOf(r.token), hasToken: r.token != "",
-		known: *r.secrets, fileHosts: r.file.Hosts, fileCommand: r.file.Command,
+		known: *r.secrets, fileHosts: r.file.Hosts, fileCommand: r.file.Command, namesCommand: r.namesCommand,
 		machines: r.machines(), binaries: map[string]binarySource{},
 	}
 	for _, m := range f.wanted() {

@@ -14,22 +14,23 @@ type action string
 
 // The actions, in the order in which a plan has them.
 const (
-	getBinary  action = "binary"   // reads or builds botnode for one processor
-	startNode  action = "start"    // starts a member that is down
-	install    action = "install"  // installs a node that isn't a member yet
-	create     action = "create"   // creates the cluster
-	dropNode   action = "drop"     // removes a member that is gone
-	join       action = "join"     // makes a node a voter
-	leave      action = "leave"    // has a running member leave
-	retire     action = "retire"   // turns off the node of a host that has left
-	restart    action = "restart"  // restarts a member with other files, while all others are up
-	storeToken action = "token"    // stores the bot's token
-	restore    action = "restore"  // restores a backup
-	remember   action = "remember" // makes the project's tokens, and writes its files
-	bringData  action = "data"     // brings in the bot's data and secrets
-	deployCode action = "deploy"   // deploys for the first time
-	saveBackup action = "backup"   // saves a backup on this computer
-	verify     action = "verify"   // waits for the bot and its spare nodes
+	getBinary     action = "binary"   // reads or builds botnode for one processor
+	startNode     action = "start"    // starts a member that is down
+	install       action = "install"  // installs a node that isn't a member yet
+	create        action = "create"   // creates the cluster
+	dropNode      action = "drop"     // removes a member that is gone
+	join          action = "join"     // makes a node a voter
+	leave         action = "leave"    // has a running member leave
+	retire        action = "retire"   // turns off the node of a host that has left
+	restart       action = "restart"  // restarts a member with other files, while all others are up
+	storeToken    action = "token"    // stores the bot's token
+	restore       action = "restore"  // restores a backup
+	remember      action = "remember" // makes the project's tokens, and writes its files
+	bringData     action = "data"     // brings in the bot's data and secrets
+	deployCode    action = "deploy"   // deploys for the first time
+	deployCommand action = "command"  // deploys again, to change the bot's command
+	saveBackup    action = "backup"   // saves a backup on this computer
+	verify        action = "verify"   // waits for the bot and its spare nodes
 )
 
 // step is one step of a plan.

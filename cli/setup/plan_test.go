@@ -126,6 +126,15 @@ func removing(names string) change { return func(f *facts) { f.request.Remove = 
 
 func upgrading(f *facts) { f.request.Upgrade = true }
 
+func newRules(f *facts) { f.cluster.status.Rules = 10 }
+
+func naming(command string) change {
+	return func(f *facts) {
+		f.request.Command = strings.Fields(command)
+		f.namesCommand = true
+	}
+}
+
 func noLeader(f *facts) { f.cluster = nil }
 
 func restoring(f *facts) {
@@ -240,8 +249,18 @@ func TestPlan(t *testing.T) {
 			steps: "binary install:b install:c join:b join:c remember backup verify"},
 		{name: "a restart needs a majority", members: "a b", wanted: "a b", problem: "without a majority",
 			changes: []change{ofVersion("a b", "0.1.0"), upgrading}},
-		{name: "a new command, after the joins", members: "a", wanted: "a b c",
-			changes: []change{func(f *facts) { f.request.Command = []string{"npm", "start"} }},
+		{name: "a new command is deployed", members: "a b", wanted: "a b", changes: []change{newRules, naming("npm start")},
+			steps: "remember command backup verify"},
+		{name: "a killed run has only written the command", members: "a", wanted: "a", steps: "command backup verify",
+			changes: []change{newRules, naming("npm start"), func(f *facts) { f.fileCommand = f.request.Command }}},
+		{name: "the release has the command already", members: "a", wanted: "a", steps: "remember backup verify",
+			changes: []change{newRules, naming("npm start"), func(f *facts) { f.cluster.command = f.request.Command }}},
+		{name: "back to the command of the services", members: "a", wanted: "a", steps: "command backup verify",
+			changes: []change{newRules, naming("node bot.js"), func(f *facts) { f.cluster.command = []string{"x"} }}},
+		{name: "a repair undoes no rollback", members: "a b c", wanted: "a b c", steps: "install:a drop:a join:a backup verify",
+			changes: []change{newRules, wiped("a"), func(f *facts) { f.cluster.command = []string{"x"} }}},
+		{name: "a new command under old rules, after the joins", members: "a", wanted: "a b c",
+			changes: []change{naming("npm start")},
 			steps:   "install:b install:c join:b join:c restart:a remember backup verify"},
 
 		{name: "no token", wanted: "a", changes: []change{func(f *facts) { f.hasToken = false }}, problem: "DISCORD_TOKEN"},

@@ -37,6 +37,10 @@ func (p *planner) planBot() {
 		p.note("--from and --files are only for the bot's first start; " +
 			"`botnode files add` and `botnode files put` change the cluster's files")
 	}
+	if p.deploysCommand() {
+		p.add(step{action: deployCommand}, "deploy this folder, with the command `%s`",
+			strings.Join(p.request.Command, " "))
+	}
 	p.add(step{action: saveBackup}, "save a backup in %s", p.known.BackupDir())
 	p.add(step{action: verify}, "wait until the bot runs, and each node could take it over")
 }

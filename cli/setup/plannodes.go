@@ -67,7 +67,7 @@ func (p *planner) isRunningMember(m *machine) bool { return m.active && p.isVote
 func (p *planner) recordOf(m *machine) *record {
 	want := &record{
 		Bot: p.botID, ID: m.id, Addr: m.addr, Listen: m.listenAddr(),
-		Command: p.request.Command, Settings: p.settings(), HoldRules: p.heldRules(),
+		Command: p.serviceCommand(), Settings: p.settings(), HoldRules: p.heldRules(),
 		Version: m.version, Committed: p.buildOf(m).Committed,
 	}
 	if first := p.firstRecord(); first != nil {
@@ -113,7 +113,7 @@ func (p *planner) planInstall(m *machine) {
 		return
 	}
 	p.add(s, "install botnode %s on %s, as a service that runs `%s`", s.record.Version, m.host,
-		strings.Join(p.request.Command, " "))
+		strings.Join(p.plannedCommand(), " "))
 }
 
 // planDrops handles the members that no wanted host has. It drops those that are gone, and returns the hosts of those

@@ -35,7 +35,7 @@ type Options struct {
 	Files []string
 	// From is the folder on the server that has run the bot so far, or nil.
 	From *Folder
-	// Install, Build and Include are for the first deploy, as its flags are.
+	// Install, Build and Include are for a deploy, as its flags are.
 	Install, Build *string
 	Include        []string
 
@@ -68,11 +68,13 @@ type run struct {
 	binaries *binaries
 	tunnels  map[ssh.Host]*tunnel.Tunnel
 	found    *facts
+	// namesCommand is explained at facts.
+	namesCommand bool
 }
 
 // Run makes the hosts a cluster that runs the bot, or brings their cluster to what the options say.
 func Run(ctx context.Context, o Options) error {
-	r := &run{Options: o, tunnels: map[ssh.Host]*tunnel.Tunnel{}}
+	r := &run{Options: o, namesCommand: len(o.Command) > 0, tunnels: map[ssh.Host]*tunnel.Tunnel{}}
 	defer r.close()
 	if err := r.prepare(ctx); err != nil {
 		return err

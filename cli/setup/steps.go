@@ -33,7 +33,8 @@ func (r *run) take(ctx context.Context, s step) error {
 		getBinary: r.getBinary, startNode: r.install, install: r.install, create: r.create,
 		dropNode: r.dropNode, join: r.join, leave: r.leave, retire: r.retire, restart: r.restart,
 		storeToken: r.storeToken, restore: r.restore, remember: r.remember,
-		bringData: r.bringData, deployCode: r.deploy, saveBackup: r.saveBackup, verify: r.verify,
+		bringData: r.bringData, deployCode: r.deploy, deployCommand: r.deployCommand,
+		saveBackup: r.saveBackup, verify: r.verify,
 	}
 	return actions[s.action](ctx, s)
 }

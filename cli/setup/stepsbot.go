@@ -163,12 +163,18 @@ func addPaths(ctx context.Context, client *api.Client, paths []string) error {
 }
 
 func (r *run) deploy(ctx context.Context, s step) error {
-	flags := []string{"--secrets=false", "--now"}
+	return r.deployWith(ctx, s, r.bot.build, "--secrets=false", "--now")
+}
+
+// deployCommand guesses no build, since that would replace the one that the cluster remembers.
+func (r *run) deployCommand(ctx context.Context, s step) error { return r.deployWith(ctx, s, r.Build) }
+
+func (r *run) deployWith(ctx context.Context, s step, build *string, flags ...string) error {
 	if r.Install != nil {
 		flags = append(flags, "--install="+*r.Install)
 	}
-	if r.bot.build != nil {
-		flags = append(flags, "--build="+*r.bot.build)
+	if build != nil {
+		flags = append(flags, "--build="+*build)
 	}
 	for _, name := range r.Include {
 		flags = append(flags, "--include="+name)

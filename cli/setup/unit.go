@@ -31,9 +31,9 @@ const (
 type record struct {
 	Bot      string            `json:"bot"` // see botOf
 	ID       string            `json:"id"`
-	Addr     string            `json:"addr"`   // the IP address at which the others reach the node
-	Listen   string            `json:"listen"` // the IP address on which it listens
-	Command  []string          `json:"command"`
+	Addr     string            `json:"addr"`    // the IP address at which the others reach the node
+	Listen   string            `json:"listen"`  // the IP address on which it listens
+	Command  []string          `json:"command"` // for the releases that have none
 	Settings map[string]string `json:"settings,omitempty"`
 	// HoldRules is the value of --hold-rules, or 0. It is no reason for a restart, since it loses its effect by itself.
 	HoldRules uint64 `json:"hold_rules,omitempty"`

@@ -44,7 +44,7 @@ func (r *run) verify(ctx context.Context, s step) error {
 			r.printf("the bot runs on %s\n", b.Worker.Node)
 		}
 	}
-	return unfitSpares(&st)
+	return errors.Join(unfitSpares(&st), r.verifyCommand(ctx, client))
 }
 
 // noteBlockedUDP names the nodes that don't reach all others by UDP. The look has only tried TCP.

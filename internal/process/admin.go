@@ -38,6 +38,7 @@ func (p *Process) openAdmin() error {
 		Backend: n.Admin(), Overview: n.Overview, Metrics: p.metrics, Root: console.Handler(),
 	}
 	o.Backend.Execs = p.router
+	o.WorkerCommand = p.workerCommand
 	if p.o.Node.Inspect != nil {
 		o.Debugger = n
 	}
@@ -47,6 +48,14 @@ func (p *Process) openAdmin() error {
 	return p.addAdminServer("metrics", admin.ServerOptions{
 		Addr: p.o.MetricsAddr, MetricsOnly: true, Backend: o.Backend, Metrics: p.metrics,
 	})
+}
+
+// workerCommand implements admin.ServerOptions.WorkerCommand.
+func (p *Process) workerCommand(bot string) []string {
+	if w := p.o.Worker; w != nil && w.Settings.Bot == bot && w.Settings.AcceptsDeploys {
+		return w.Command
+	}
+	return nil
 }
 
 func (p *Process) addAdminServer(name string, o admin.ServerOptions) error {

@@ -62,6 +62,25 @@ func TestTheGuidesBotGetsToThreeMachines(t *testing.T) {
 	s.hasNodes("a", "b", "c")
 }
 
+func TestTheEntryFileIsRenamed(t *testing.T) {
+	longForm(t)
+	s := newSite(t, 1).withPythonBot()
+	s.run(0, s.firstSetup("root@a"+python))
+	s.counts()
+	s.run(0, "mv bot.py main.py; sed -i s/bot.py/main.py/ botnode-project.yaml; botnode deploy --now",
+		"command changes to `python3 main.py`")
+	s.counts()
+	out := s.run(0, "mv main.py app.py; botnode setup --yes -- python3 app.py", "command changes to `python3 app.py`")
+	if strings.Contains(out, "restart the node") {
+		t.Error("a node was restarted for the bot's command")
+	}
+	s.counts()
+	s.run(0, "botnode rollback", "command goes back to `python3 main.py`")
+	s.run(0, "botnode setup --yes; botnode releases", "the bot doesn't run `python3 app.py`", "release 2 serves")
+	s.counts()
+	s.run(4, "botnode setup --yes -- python3 typo.py", "can't open file 'typo.py'")
+}
+
 func TestGrowReplaceAndShrink(t *testing.T) {
 	longForm(t)
 	s := newSite(t, 4).withPythonBot()

@@ -4,10 +4,14 @@ package workers
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/botnode/botnode/admin/api"
 )
 
 // The exit codes of a deploy that fails.
@@ -127,4 +131,36 @@ func TestDeployInstallsByTheLockFile(t *testing.T) {
 		t.Errorf("unchanged dependencies were installed again:\n%s", out)
 	}
 	p.answers("!read node_modules/word/text", "installed")
+}
+
+// The deploys find the cluster by BOTNODE_HTTP, as those of a CI do.
+func TestTheCommandComesAndGoesWithItsRelease(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("long form: the bot starts five times")
+	}
+	p := newProject(t)
+	p.deploy("one") // without a project file, so with the nodes' own command
+	p.serving()
+	name := func(entry string) {
+		p.write("botnode-project.yaml", "id: abcdefgh\nhosts: [a]\ncommand: [node, "+entry+"]\n")
+	}
+	name("main.js")
+	p.fails("two", exitInstall, "can't open file 'main.js'")
+	if w := p.awaitWorker("the worker is known", func(api.Worker) bool { return true }); w.Crashes != 0 {
+		t.Errorf("a command that can't start was tried: %+v", w)
+	}
+
+	p.Must(os.Rename(filepath.Join(p.dir, "bot.js"), filepath.Join(p.dir, "main.js")))
+	p.Wants("deploy", 0, 0, p.deploy("three"), "command changes to `node main.js`")
+	p.serves("three")
+
+	p.write("broken.js", "process.exit(1)")
+	p.Must(os.Remove(filepath.Join(p.dir, "main.js")))
+	name("broken.js")
+	p.fails("four", exitStart, "release 3 serves")
+	p.serves("three")
+
+	p.Wants("rollback", 0, 0, p.run(0, "rollback", "1"), "command goes back to the one that each node")
+	p.serves("one")
 }

@@ -51,6 +51,7 @@ type bed struct {
 	node     *memlog.Node
 	home     string
 	command  []string
+	env      []string // further variables of the node
 	in       *Installer
 	stop     func()
 	timeout  time.Duration
@@ -75,8 +76,8 @@ func (b *bed) restart() {
 		Worker: worker.Options{
 			Command: b.command, Dir: b.home, Logger: zap.NewNop(),
 			Settings: link.Settings{Bot: "b", Files: []string{"data"}},
-			Environment: worker.Environment{Token: token, Variables: append(os.Environ(), "H="+b.home,
-				"PATH="+b.home+"/bin:"+os.Getenv("PATH"), "DISCORD_TOKEN="+token, "NPM_TOKEN=s3cret-of-npm")},
+			Environment: (&worker.Environment{Token: token, Variables: append(os.Environ(), "H="+b.home,
+				"PATH="+b.home+"/bin:"+os.Getenv("PATH"), "DISCORD_TOKEN="+token, "NPM_TOKEN=s3cret-of-npm")}).With(b.env),
 		},
 		Refusal: func(string, *fsm.Release, *fsm.Release) string {
 			if b.hasState.Load() {

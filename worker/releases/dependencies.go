@@ -35,6 +35,7 @@ func (x *install) dependencies(ctx context.Context) (folder string, err error) {
 	}
 	if rec, ok := x.store.complete(folder); ok && x.hasInterpreter(folder) {
 		if err := x.reuse(ctx, folder, rec); err != nil || x.hasAll(rec.Wrote) {
+			x.reused = rec.At
 			return folder, err
 		}
 		x.progress.print("installing after all: the last install has made files that the project's scripts haven't")
@@ -69,7 +70,6 @@ func (x *install) hasInterpreter(folder string) bool {
 // reuse clones the kept dependencies into the release, and runs the project's own install scripts.
 func (x *install) reuse(ctx context.Context, folder string, rec record) error {
 	x.progress.set(fsm.InstallRunning, "reusing dependencies")
-	x.progress.print("the dependencies are unchanged")
 	c := cloner{
 		from: x.store.files(folder), to: x.dir, oldDir: rec.Dir, newDir: x.dir,
 		share: len(x.plan.hooks) == 0 && x.release.Build == "",

@@ -28,7 +28,8 @@ var (
 
 // depsFolder returns the name of the folder that keeps a release's installed dependencies. The name is a hash of all
 // that they are made from: the commands, the runtimes' versions, NODE_ENV, the architecture, and the files that package
-// managers read. Releases with the same hash can reuse one install.
+// managers read. It also covers the last `botnode deploy --reinstall`, so that even a node which has missed that deploy
+// reuses no older install. Releases with the same hash can reuse one install.
 func (x *install) depsFolder(ctx context.Context) (string, error) {
 	var versions progress
 	// A missing runtime is no error here, since it may not be needed. If it is needed, the install fails and says so.
@@ -38,6 +39,9 @@ func (x *install) depsFolder(ctx context.Context) (string, error) {
 	}
 	made := fmt.Appendf(nil, "%q %q %s %s", x.plan.commands, versions.get().Output, runtime.GOARCH,
 		inputsOf(x.project.files, x.project.install).Sum())
+	if x.release.Reinstall != 0 { // otherwise the folders of earlier versions of botnode keep their names
+		made = fmt.Appendf(made, " %d", x.release.Reinstall)
+	}
 	return fmt.Sprintf("%s%.12x", depsPrefix, sha256.Sum256(made)), nil
 }
 

@@ -30,6 +30,7 @@ type install struct {
 	dir      string         // the folder that gets the release's files
 	worker   worker.Options // its Hide also removes the secrets of the release and of the bot's files
 	progress *progress
+	reused   time.Time // when the dependencies that the release has reused were installed; zero if it has reused none
 }
 
 // install makes a release's folder, unless a complete one is there. The error's text has no secrets.
@@ -70,11 +71,14 @@ func (in *Installer) newInstall(j *job) *install {
 		worker: in.o.Worker, progress: &j.progress,
 	}
 	x.worker.Environment = in.o.Worker.Environment.With(in.variables())
+	if len(r.Command) > 0 {
+		x.worker.Command = r.Command
+	}
 	x.worker.Hide = in.hider(r.Set, x.bot.small)
 	x.loan = loanFor(r.Set, x.bot)
 	x.project = project{
 		files: x.loan.beside(r.Set, r.Install), install: withoutCR(r.Install), build: withoutCR(r.Build),
-		command: in.o.Worker.Command, home: in.store.home,
+		command: x.worker.Command, home: in.store.home,
 		production: x.worker.Environment.Lookup("NODE_ENV") == "production",
 	}
 	return x
@@ -95,10 +99,13 @@ func (x *install) fill(ctx context.Context, folder string) (err error) {
 	if err := cmp.Or(err, x.takeBack()); err != nil {
 		return err
 	}
+	if err := x.checkCommand(); err != nil {
+		return err
+	}
 	if err := botfiles.RecordContents(x.dir, x.release.Set); err != nil {
 		return err
 	}
-	return x.store.finish(folder, record{Dir: x.dir, Deps: deps})
+	return x.store.finish(folder, record{Dir: x.dir, Deps: deps, Reused: x.reused})
 }
 
 // installAndBuild runs the release's commands. It returns the same folder as dependencies.

@@ -88,7 +88,7 @@ func (in *Installer) attempt(j *job) {
 		in.log.Warn("can't install a release", zap.String("code", "release_not_installed"),
 			zap.Uint64("release", j.release.Number), zap.Error(err))
 	case !in.refuses(j):
-		j.progress.set(fsm.InstallDone, "")
+		j.progress.set(fsm.InstallDone, in.dependencyNote(&j.release))
 	}
 }
 

@@ -46,6 +46,7 @@ func (in *Installer) enterRelease(at *worker.Place, r *fsm.Release) bool {
 	rec, ok := in.store.installed(folderOf(r))
 	if ok {
 		enter(at, rec.Dir)
+		at.Command = r.Command
 		return true
 	}
 	in.mu.Lock()

@@ -91,7 +91,7 @@ func (p *plan) choosePython(pr *project) string {
 	}
 	inside, ok := withinHome(pr.home, program)
 	if !ok {
-		p.note("the node's command names a Python outside the release; `-- python ...` would use its %s", venv)
+		p.note("the bot's command names a Python outside the release; `-- python ...` would use its %s", venv)
 		return "python3"
 	}
 	candidates := []string{name}

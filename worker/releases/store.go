@@ -59,6 +59,8 @@ type record struct {
 	At   time.Time `json:"at"`             // when the folder became complete
 	Boot string    `json:"boot"`           // the machine's boot id at that time
 	Deps string    `json:"deps,omitempty"` // for a release: the store's folder with its dependencies
+	// Reused is, for a release that has reused its dependencies, when those were installed.
+	Reused time.Time `json:"reused,omitzero"`
 	// For a folder with dependencies, Paths says where they belong in a release, and Wrote lists the other files that
 	// their install has written.
 	Paths []string `json:"paths,omitempty"`

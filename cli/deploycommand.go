@@ -1,0 +1,112 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/project"
+)
+
+// This file takes the bot's command from the project file into a release, and shows the commands of releases.
+
+const hintNewerRules = "upgrade all nodes, as with `botnode setup --upgrade`, and run `botnode upgrade finalize`"
+
+// projectCommand returns the command of the project file that goes with a deploy of dir, or nil if there is no such
+// file. A file above dir may be a stranger's, so it counts only if the cluster was found by it.
+func (a deployCommands) projectCommand(dir string) (*[]string, error) {
+	file, err := project.Find(dir)
+	if errors.Is(err, project.ErrNoFile) {
+		return nil, nil //nolint:nilnil // the release keeps the current command
+	}
+	if err != nil {
+		return nil, &usageError{err}
+	}
+	deployed, _ := filepath.Abs(dir) // Find has done the same
+	if file.Dir != deployed && file.Dir != a.target.botFolder {
+		a.warnf("the command in %s doesn't count, since that file is outside of the deployed folder\n",
+			visible(file.Path()))
+		return nil, nil //nolint:nilnil // as above
+	}
+	return &file.Command, nil
+}
+
+// fitTo tells the user of a new command. If the cluster's rules are too old for that or for --reinstall, it refuses the
+// deploy, and else leaves out the command, which an older node wouldn't accept.
+func (p *deployPlan) fitTo(base *api.ReleaseSums) error {
+	o := p.options
+	if base.Rules >= fsm.RulesReleaseCommand {
+		p.tellOfCommand(base.Command)
+		return nil
+	}
+	const tooOld = "%w: nothing was changed, because %s needs a newer data format (rules version %d)"
+	if o.Reinstall {
+		err := fmt.Errorf(tooOld, errs.ErrRefused, "--reinstall", fsm.RulesReleaseCommand)
+		return errs.WithHint(err, hintNewerRules)
+	}
+	command := wordsOf(o.Command)
+	o.Command = nil
+	switch {
+	case len(command) == 0, slices.Equal(command, base.Command):
+		return nil
+	case len(base.Command) == 0: // an older node doesn't tell its command
+		p.warnf("the nodes keep the command that they were started with, until they are upgraded; "+
+			"if you have changed the one in %s, `botnode setup` restarts them with it\n", project.FileName)
+		return nil
+	}
+	err := fmt.Errorf(tooOld, errs.ErrRefused, "the new command in "+project.FileName, fsm.RulesReleaseCommand)
+	return errs.WithHint(err, hintNewerRules+"; or have `botnode setup` restart the nodes with that command")
+}
+
+// tellOfCommand says if the deploy changes the bot's command. It doesn't quote the one that runs now, which may have a
+// secret that the project file, and so the log of a CI, has never had.
+func (p *deployPlan) tellOfCommand(now []string) {
+	if p.options.Command == nil {
+		return
+	}
+	command := *p.options.Command
+	if len(command) == 0 { // an empty list changes only a command that a release has
+		now = wordsOf(findRelease(p.list, p.list.Current).Command)
+	}
+	if !slices.Equal(command, now) {
+		p.printf("the bot's command changes to %s\n", commandText(command))
+	}
+}
+
+// tellOfEarlierCommand says if a rollback changes the bot's command.
+func (r *rollout) tellOfEarlierCommand() {
+	command := wordsOf(findRelease(&r.before, r.number).Command)
+	if !slices.Equal(command, wordsOf(findRelease(&r.before, r.before.Current).Command)) {
+		r.printf("the bot's command goes back to %s\n", commandText(command))
+	}
+}
+
+// showCommands prints the command of each release that has another than the release before it.
+func (a deployCommands) showCommands(releases []api.Release) {
+	var before []string
+	for _, r := range releases {
+		if command := wordsOf(r.Command); !slices.Equal(command, before) {
+			a.printf("from release %d on, the command is %s\n", r.Number, commandText(command))
+			before = command
+		}
+	}
+}
+
+func wordsOf(command *[]string) []string {
+	if command == nil {
+		return nil
+	}
+	return *command
+}
+
+func commandText(command []string) string {
+	if len(command) == 0 {
+		return "the one that each node was started with"
+	}
+	return "`" + string(visible(strings.Join(command, " "))) + "`"
+}

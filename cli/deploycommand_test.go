@@ -1,0 +1,173 @@
+package cli
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/project"
+)
+
+func (b *deployBed) nameCommand(yaml string) {
+	writeInto(b.T, b.dir, project.FileName+"=id: abcdefgh\nhosts: [a]\ncommand: "+yaml+"\n")
+}
+
+func (b *deployBed) current() (r fsm.Release) {
+	b.await(func(bot *fsm.Bot) bool {
+		r, _ = bot.Releases.Get(bot.Releases.Current)
+		return true
+	})
+	return r
+}
+
+func (b *deployBed) wantCommand(want string) {
+	b.Helper()
+	if got := strings.Join(b.current().Command, "|"); got != want {
+		b.Errorf("the command is %q, want %q", got, want)
+	}
+}
+
+func TestDeployTakesTheProjectsCommand(t *testing.T) {
+	onDeployBed(t, func(b *deployBed) {
+		deploy := "deploy " + b.dir
+		b.nameCommand("[node, bot.js]")
+		b.during(b.serves(1, 0), deploy, 0, "^sending") // the node has that command too
+		b.nameCommand(`[node, "my bot.js", 80, "{shards}"]`)
+		b.during(b.serves(2, 1), deploy, 0, "command changes to `node my bot.js 80 {shards}`")
+		b.wantCommand("node|my bot.js|80|{shards}")
+		b.run("releases", 0, "from release 1 on, the command is `node bot.js`\nfrom release 2 on, the command is `node my")
+		b.during(b.serves(3, 2), "rollback", 0, "command goes back to `node bot.js`")
+
+		b.must(os.Remove(filepath.Join(b.dir, project.FileName)))
+		b.during(b.serves(4, 3), deploy, 0, "^sending")
+		b.wantCommand("node|bot.js")
+		b.nameCommand("[]")
+		b.during(b.serves(5, 4), deploy, 0, "changes to the one that each node was started with")
+		b.wantCommand("")
+
+		b.nameCommand("[sh, stranger.sh]")
+		writeInto(b.T, b.dir, "below/bot.js=1")
+		b.during(b.serves(6, 5), deploy+"/below", 0, "doesn't count")
+		b.wantCommand("")
+		for _, mistake := range []string{"node bot.js", "[node, {shards}]"} {
+			b.nameCommand(mistake)
+			b.run(deploy, 2, project.FileName+":3")
+		}
+	})
+}
+
+func TestLaterDeploysKeepTheReinstallOfTheCurrentRelease(t *testing.T) {
+	onDeployBed(t, func(b *deployBed) {
+		deploy := "deploy " + b.dir
+		b.during(b.serves(1, 0), deploy+" --reinstall", 0)
+		first := b.current()
+		b.during(func() { b.install(fsm.InstallFailed) }, deploy+" --reinstall", 4)
+		b.during(b.serves(2, 1), deploy, 0)
+		if got := b.current().Reinstall; first.Reinstall != first.ID || got != first.ID {
+			t.Errorf("%d and %d, want %d", first.Reinstall, got, first.ID)
+		}
+	})
+}
+
+func onHeldDeployBed(t *testing.T, test func(*deployBed)) {
+	onWorkerBed(t, fsm.RulesReleaseCommand-1, func(w *workerBed) {
+		b := withDeployToken(w)
+		b.acceptDeploys(fsm.WorkerSetup{NeedsRelease: true})
+		b.offer(1)
+		test(b)
+	})
+}
+
+func TestHeldRulesRefuseANewCommand(t *testing.T) {
+	onHeldDeployBed(t, func(b *deployBed) {
+		deploy := "deploy " + b.dir
+		b.nameCommand("[node, main.js]")
+		b.run(deploy, 1, "nothing was changed", "new command", "upgrade finalize")
+		b.nameCommand("[node, bot.js]")
+		b.run(deploy+" --reinstall", 1, "--reinstall needs", "upgrade finalize")
+		b.during(b.serves(1, 0), deploy, 0, "release 1 serves")
+		b.wantCommand("")
+
+		part := fsm.WriteFiles{Bot: DefaultBot, To: fsm.ToRelease, Rev: 1, ID: 9}
+		part.Release.Command = []string{"node"}
+		for cmd := range part.Parts(b.current().Set, b.current().Set) {
+			_, err := b.lab.Node("joe").Command(b.ctx, cmd)
+			if err == nil || !strings.Contains(err.Error(), "rules version 10") {
+				t.Errorf("the state has taken a command under the old rules: %v", err)
+			}
+		}
+	})
+}
+
+// olderHost answers without the fields that a node of rules 9 lacks.
+type olderHost struct{ Host }
+
+func (h olderHost) RoundTrip(r *http.Request) (*http.Response, error) {
+	res, err := h.Host.RoundTrip(r)
+	if err != nil || !strings.Contains(r.URL.Path, "/releases") {
+		return res, err
+	}
+	defer res.Body.Close()
+	var fields map[string]json.RawMessage
+	if err := json.NewDecoder(res.Body).Decode(&fields); err != nil {
+		return nil, err
+	}
+	for _, name := range []string{"phase", "command", "rules"} {
+		delete(fields, name)
+	}
+	body, err := json.Marshal(fields)
+	older := *res
+	older.Body = io.NopCloser(bytes.NewReader(body))
+	return &older, err
+}
+
+func TestDeployToAnOlderNode(t *testing.T) {
+	onHeldDeployBed(t, func(b *deployBed) {
+		b.deployHost.Host = olderHost{b.deployHost.Host}
+		deploy := "deploy " + b.dir
+		b.nameCommand("[node, main.js]")
+		b.during(b.serves(1, 0), deploy, 0, "nodes keep the command", "1 serves on joe after")
+		b.during(b.failsToStart(2, "exit 1"), deploy, 5, "get ready: joe: exit 1\nrelease 1 serves")
+		b.run(deploy+" --reinstall", 1, "setup --upgrade")
+	})
+}
+
+func TestAFirstDeployOfACheckoutSaysThatGitPullEnds(t *testing.T) {
+	dir := t.TempDir()
+	writeInto(t, dir, "bot.js=1")
+	const commit = "git init -q && git add . && git -c user.name=a -c user.email=a@b commit -qm first"
+	git := exec.CommandContext(t.Context(), "sh", "-c", commit)
+	git.Dir = dir
+	if out, err := git.CombinedOutput(); err != nil {
+		t.Skipf("git doesn't work: %v: %s", err, out)
+	}
+	onDeployBed(t, func(b *deployBed) {
+		const note = "`git pull` doesn't update the bot"
+		for _, tt := range []struct {
+			dir    string
+			follow func()
+			says   bool
+		}{
+			{b.dir, func() { b.install(fsm.InstallFailed) }, false},
+			{dir, b.serves(1, 0), true},
+			{dir, b.serves(2, 1), false},
+		} {
+			said := make(chan string)
+			go func() {
+				_, _, errOut := runOn(b.T, b.host, "", "deploy", tt.dir, "--http", b.addr)
+				said <- errOut
+			}()
+			tt.follow()
+			if got := <-said; strings.Contains(got, note) != tt.says {
+				t.Errorf("%s: want the note: %v, in:\n%s", tt.dir, tt.says, got)
+			}
+		}
+	})
+}
