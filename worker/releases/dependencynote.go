@@ -38,10 +38,10 @@ func (in *Installer) dependencyNote(r *fsm.Release) string {
 				"as by `botnode exec`", someOf(lost), v.current.Number))
 		}
 	}
-	if len(notes) == 0 {
-		return ""
+	if hasReinstalled := r.Reinstall == r.ID; len(notes) > 0 && !hasReinstalled {
+		notes = append(notes, "`botnode deploy --reinstall` takes the newest versions that the files allow")
 	}
-	return strings.Join(notes, "; ") + "; `botnode deploy --reinstall` takes the newest versions that the files allow"
+	return strings.Join(notes, "; ")
 }
 
 // lostPackages returns the packages that were put into a release after its install, and that the release in the folder
