@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/botnode/botnode/internal/filekind"
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/worker"
 )
@@ -59,7 +60,7 @@ func (x *install) mayComeAtStart(word string) bool {
 		return true
 	}
 	name, isInside := withinHome(x.project.home, word)
-	isAtHome := !fileset.IsSource(name) && exists(filepath.Join(x.project.home, name))
+	isAtHome := !filekind.Is(name, filekind.Source) && exists(filepath.Join(x.project.home, name))
 	return isInside && (isAtHome || fileset.Covers(x.bot.replicated, name))
 }
 
@@ -76,7 +77,7 @@ func scriptOf(command []string) string {
 		return ""
 	}
 	word := arguments[i]
-	if plainWord.MatchString(word) && (fileset.IsSource(word) || path.Ext(word) == ".sh") {
+	if plainWord.MatchString(word) && (filekind.Is(word, filekind.Source) || path.Ext(word) == ".sh") {
 		return word
 	}
 	return ""
