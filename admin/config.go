@@ -15,6 +15,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/worker/link"
 )
 
 func getConfig(q *request) error {
@@ -114,6 +115,14 @@ func (q *request) configure(ctx context.Context, bot string, rev uint64, config 
 			return 0, err
 		}
 	}
+	if len(c.WorkerSettings) > 0 || c.AlertErrorText != nil {
+		if err := q.needsRules(fsm.KindSetAlertWebhook, "settings that override the nodes' flags"); err != nil {
+			return 0, err
+		}
+	}
+	if err := q.checkStandby(bot, &c); err != nil {
+		return 0, err
+	}
 	if c.RetainMS != 0 {
 		if err := q.needsRules(fsm.KindOffer, "non-default values of retain_time"); err != nil {
 			return 0, err
@@ -121,6 +130,20 @@ func (q *request) configure(ctx context.Context, bot string, rev uint64, config 
 	}
 	res, err := q.state.Command(ctx, &fsm.Configure{Bot: bot, Rev: rev, Config: config})
 	return res.Version, err
+}
+
+// checkStandby refuses to turn a standby on for a bot with replicated files, which would never get one.
+func (q *request) checkStandby(bot string, next *fsm.Config) error {
+	wantsStandby := func(c *fsm.Config) bool { return link.Settings{}.With(c.WorkerSettings).Standby }
+	isRefused := false
+	err := q.viewBot(bot, func(b *fsm.Bot) {
+		isRefused = wantsStandby(next) && !wantsStandby(&b.Config) && b.HasReplicatedPaths()
+	})
+	if isRefused {
+		return fmt.Errorf("%w: standby can't be used with replicated files: only one machine at a time has the files",
+			errs.ErrRefused)
+	}
+	return err
 }
 
 // minCatchUpBytes is the smallest allowed catch_up_bytes. A smaller value is most likely a size without its unit, and
@@ -169,7 +192,7 @@ func CheckConfig(c *fsm.Config) error {
 	if _, err := fsm.ParsePlacement(c.Placement); err != nil {
 		return fmt.Errorf("placement: %w", err)
 	}
-	return nil
+	return link.CheckOverrides(c.WorkerSettings)
 }
 
 // validRetainMS accepts 0 for the default, fsm.RetainOff, and any time from one day to ten years.

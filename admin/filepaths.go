@@ -162,8 +162,8 @@ func checkNewPaths(b *fsm.Bot, paths []string) error {
 			return errs.WithHint(refuse(cp.Where, why), "stop it, and run the bot with `botnode start ... -- COMMAND`")
 		}
 		if cp.WantsStandby {
-			return errs.WithHint(refuse(cp.Where, "it has --standby, but only one machine at a time has the files"),
-				"restart the nodes without --standby")
+			return errs.WithHint(refuse(cp.Where, "it has a standby, but only one machine at a time has the files"),
+				"run `botnode config set standby=false`, and then `botnode restart`")
 		}
 	}
 	return nil

@@ -90,6 +90,8 @@ func (s *Server) routes() []route {
 		{"GET /why", fsm.AdminRead, whyRoutes{b.Explainer}.get},
 		{"GET /config", fsm.AdminRead, getConfig},
 		{"PUT /config", fsm.AdminOperate, putConfig},
+		{"POST /alert-webhook", fsm.AdminAll, alertRoutes{s.log}.set},
+		{"DELETE /alert-webhook", fsm.AdminAll, alertRoutes{s.log}.drop},
 		{"GET /dead-letters", fsm.AdminRead, listDeadLetters},
 		{"GET /dead-letters/groups", fsm.AdminRead, listDeadLetterGroups},
 		{"GET /dead-letters/{pos}", fsm.AdminRead, getDeadLetter},

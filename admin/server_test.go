@@ -190,6 +190,9 @@ func TestRoutes(t *testing.T) {
 		{"GET /v1/env", "", 200, `"variables":[]`, "sync"},
 		{"POST /v1/env", `{"set":{"A":"1"}}`, 403, "--right deploy", ""},
 		{"POST /v1/env/marks", `{}`, 400, "must have plain or hide", ""},
+		{"POST /v1/alert-webhook", `{"url":"off"}`, 200, `"ok":true`, "SetAlertWebhook"},
+		{"POST /v1/alert-webhook", `{"url":"nowhere"}`, 400, "expected a URL", ""},
+		{"DELETE /v1/alert-webhook", "", 200, `"ok":true`, "SetAlertWebhook"},
 		{"GET /v1/files/sums", "", 403, "--right deploy", ""},
 		{"POST /v1/files", "", 403, "--right deploy", ""},
 		{"GET /v1/files", "", 200, `"files":[]`, "sync"},
@@ -320,7 +323,7 @@ func TestRoutes(t *testing.T) {
 func TestEveryRouteIsAsked(t *testing.T) {
 	t.Parallel()
 	s := &Server{}
-	if n := len(s.routes()); n != 108 {
+	if n := len(s.routes()); n != 110 {
 		t.Errorf("%d routes: add the new one to TestRoutes, then here", n)
 	}
 }

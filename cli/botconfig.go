@@ -40,7 +40,7 @@ type botConfig struct {
 }
 
 // botKeyTable lists all keys of a bot's section in the configuration file.
-var botKeyTable = []botKey{
+var botKeyTable = append([]botKey{
 	{name: "token_file", usage: "file with the bot's Discord token; local to this node, not replicated"},
 	{name: "discord_api", usage: "base URL of Discord's REST API", set: setAPI,
 		effect: "immediately for REST requests; for the gateway, when a shard next starts a new session"},
@@ -106,7 +106,7 @@ var botKeyTable = []botKey{
 		"for example {members: {max: 100000, filter: \"user.bot == false\"}}",
 		decode: decodeCaches,
 		effect: "immediately for new objects, and gradually for cached ones (see `botnode cache stats`)"},
-}
+}, overridingKeys()...)
 
 // effectImmediate is the effect of a key that is read on every use.
 const effectImmediate = "immediately"

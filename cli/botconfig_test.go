@@ -170,6 +170,9 @@ func TestTokensOfSeveralBots(t *testing.T) {
 func TestDifferencesAreNamedAsKeys(t *testing.T) {
 	for f := range reflect.TypeFor[fsm.Config]().Fields() {
 		field, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		if field == "worker_settings" { // its entries are keys of their own
+			continue
+		}
 		if key := cluster.ConfigKey(field); !slices.ContainsFunc(botKeyTable, func(k botKey) bool { return k.name == key }) {
 			t.Errorf("there is no key %s, for %s", key, field)
 		}
@@ -190,9 +193,21 @@ func TestWordsThatSwitchANotice(t *testing.T) {
 	}
 }
 
+func TestSetupWarnsOfAVariableThatASettingOverrides(t *testing.T) {
+	t.Chdir(t.TempDir()) // without a project or hosts, setup ends before it reaches any machine
+	var stderr output
+	Run(t.Context(), Options{Stderr: &stderr, LookupEnv: env(nil), Args: []string{
+		"setup", "--dry-run", "--node-env", "BOTNODE_WORKER_RERUNS=crash", "--node-env", "BOTNODE_LOGS_KEEP=30d",
+	}})
+	if said := stderr.String(); !strings.Contains(said, "the setting worker_reruns") || strings.Contains(said, "LOGS_KEEP") {
+		t.Error(said)
+	}
+}
+
 func TestSettingANodesKeyNamesItsFlag(t *testing.T) {
-	err := setKeys(botConfig{Config: &fsm.Config{}}, []string{"worker_reruns=crash"})
-	if err == nil || !strings.Contains(err.Error(), "restart the nodes with --worker-reruns") {
+	err := setKeys(botConfig{Config: &fsm.Config{}}, []string{"logs_keep=1d"})
+	if err == nil || !strings.Contains(err.Error(), "--node-env BOTNODE_LOGS_KEEP=") ||
+		!strings.Contains(err.Error(), "restart the nodes with --logs-keep") {
 		t.Errorf("got %v", err)
 	}
 }

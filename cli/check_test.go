@@ -96,6 +96,9 @@ func TestCheckRefusesWhatStartDoes(t *testing.T) {
 			try(yml)
 		}
 	}
+	for _, k := range overridingKeys() { // a key refuses what its flag does
+		badBotValues[k.name] = badValues[k.name]
+	}
 	for _, k := range botKeyTable {
 		if len(badBotValues[k.name]) == 0 && k.name != "token_file" {
 			t.Errorf("no bad values for %s", k.name)

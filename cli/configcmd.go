@@ -21,6 +21,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/plural"
 	"github.com/botnode/botnode/internal/userinput"
+	"github.com/botnode/botnode/node/status"
 )
 
 // configCommands manage a bot's configuration and check start's configuration file.
@@ -33,7 +34,7 @@ func (a configCommands) command() *cobra.Command {
 	show := query(a.caller, &cobra.Command{
 		Use: "show", Short: "Print the bot's replicated configuration", Args: exactly(),
 		Long: "Print the bot's replicated configuration as the `bots:` section of a configuration file. " +
-			"You can edit it and pass it to `config apply`.",
+			"You can edit it and pass it to `config apply`. `config get` also lists what comes from the nodes' flags.",
 	}, func(ctx context.Context, c *api.Client, _ []string) (api.BotConfig, error) { return c.Config(ctx) }, a.show)
 	check := &cobra.Command{
 		Use: "check FILE", Short: "Check a configuration file", Args: exactly("FILE"),
@@ -51,29 +52,66 @@ func (a configCommands) command() *cobra.Command {
 			"Omitted keys keep their values. The command prints each change and when it takes effect. " +
 			"Nothing is changed if the configuration was modified concurrently, or if one of the changes isn't " +
 			"possible while the bot runs.",
-	}, commandTimeout, func(ctx context.Context, c *api.Client, args []string) error {
-		now, next, err := a.fileDiff(ctx, c, args[0])
-		return a.configure(ctx, c, now, next, err)
+	}, 0, func(ctx context.Context, c *api.Client, args []string) error {
+		return a.change(ctx, c, func(ctx context.Context) error {
+			now, next, err := a.fileDiff(ctx, c, args[0])
+			return a.configure(ctx, c, now, next, err)
+		})
 	})
 	set := a.remote(&cobra.Command{
 		Use: "set KEY=VALUE...", Short: "Set individual keys of the bot's replicated configuration",
 		Args: cobra.MinimumNArgs(1),
-		Long: "Set individual keys of the bot's replicated configuration, like `config apply` without a file.",
-		Example: "  botnode config set intents=default,guild_members\n" +
-			"  botnode config set max_attempts=10 failback=true\n" +
+		Long: "Set individual keys of the bot's replicated configuration, like `config apply` without a file. " +
+			"The command says when each change takes effect.\n\n" +
+			"Keys like worker_reruns override the flag of the same name on all nodes, until they are set to default. " +
+			"alert_webhook takes its URL from a prompt or from standard input, and needs the right admin.",
+		Example: "  botnode config set worker_reruns=crash worker_start_timeout=3m\n" +
+			"  botnode config set worker_reruns=default\n" +
+			"  botnode config set alert_webhook\n" +
+			"  botnode config set intents=default,guild_members\n" +
 			"  botnode config set 'caches.messages={max: 10000}'",
-	}, commandTimeout, func(ctx context.Context, c *api.Client, args []string) error {
-		now, err := c.Config(ctx)
-		if err != nil {
+	}, 0, a.set)
+	return group("config", "Show or change the bot's replicated configuration", nil,
+		a.withOut(show), a.getCommand(), check, diff, apply, set)
+}
+
+// change runs a change of the bot's settings within commandTimeout.
+func (a configCommands) change(ctx context.Context, client *api.Client, run func(context.Context) error) error {
+	bounded, cancel := context.WithTimeout(ctx, commandTimeout)
+	defer cancel()
+	if err := run(bounded); err != nil {
+		return err
+	}
+	a.backUpProject(ctx, client, a.printer) // or a restore would bring the old settings back
+	return nil
+}
+
+// set runs `botnode config set`.
+func (a configCommands) set(ctx context.Context, client *api.Client, args []string) error {
+	webhook, pairs, err := a.takeWebhook(ctx, args)
+	if err != nil {
+		return err
+	}
+	return a.change(ctx, client, func(ctx context.Context) (err error) {
+		if len(pairs) > 0 {
+			err = a.setPairs(ctx, client, pairs)
+		}
+		if err != nil || webhook == "" {
 			return err
 		}
-		next, err := a.diff(now, func(c *fsm.Config) error {
-			return setKeys(botConfig{c, a.start.needed(now.Bot)}, args)
-		})
-		return a.configure(ctx, c, now, next, err)
+		return a.setWebhook(ctx, client, webhook)
 	})
-	return group("config", "Show or change the bot's replicated configuration", nil,
-		a.withOut(show), check, diff, apply, set)
+}
+
+func (a configCommands) setPairs(ctx context.Context, client *api.Client, pairs []string) error {
+	now, err := client.Config(ctx)
+	if err != nil {
+		return err
+	}
+	next, err := a.diff(now, func(c *fsm.Config) error {
+		return setKeys(botConfig{c, a.start.needed(now.Bot)}, pairs)
+	})
+	return a.configure(ctx, client, now, next, err)
 }
 
 // configLine is a key of a bot's section with its value. Each kind of cache has its own key.
@@ -108,6 +146,12 @@ func configLines(c fsm.Config) []configLine {
 	}
 	if c.WorkerParts != "" {
 		lines = append(lines, configLine{"worker_parts", c.WorkerParts})
+	}
+	for _, key := range slices.Sorted(maps.Keys(c.WorkerSettings)) {
+		lines = append(lines, configLine{key, c.WorkerSettings[key]})
+	}
+	if c.AlertErrorText != nil {
+		lines = append(lines, configLine{"alert_error_text", strconv.FormatBool(*c.AlertErrorText)})
 	}
 	if c.InterruptedNotice != "" {
 		lines = append(lines, configLine{"interrupted_notice", strconv.Quote(c.InterruptedNotice)})
@@ -233,10 +277,11 @@ func setKeys(c botConfig, pairs []string) error {
 		case !ok:
 			return usagef("invalid argument %q: expected KEY=VALUE, such as intents=default", pair)
 		case i < 0 && slices.ContainsFunc(flags(scopeStart), func(d flagDef) bool { return d.key() == name }):
-			return usagef("%s is a setting of each node, and not of the bot: restart the nodes with --%s",
-				name, strings.ReplaceAll(name, "_", "-"))
+			return usagef("%s is a setting of each node, and not of the bot: run `botnode setup --node-env %s=VALUE`, "+
+				"or, without setup, restart the nodes with --%s",
+				name, variablePrefix+strings.ToUpper(name), strings.ReplaceAll(name, "_", "-"))
 		case i < 0:
-			return usagef("unknown key %q: %s", name, keyHint(name, botKeys()))
+			return usagef("unknown key %q: %s", name, keyHint(name, append(botKeys(), status.KeyAlertWebhook)))
 		case botKeyTable[i].set == nil:
 			return usagef("%s can only be set in a file: see `botnode config apply`", name)
 		}

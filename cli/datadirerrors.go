@@ -16,11 +16,13 @@ import (
 
 // Hints for a data directory that a node can't start on.
 const (
-	hintDamaged = "move the data directory aside. Then start the node with an empty directory and the same --id, " +
+	hintDamaged = "move the data directory aside. Then run `botnode setup` again. " +
+		"Without setup, start the node with an empty directory and the same --id, " +
 		"and run `botnode join` to copy the state from the other nodes. If this was the only node, " +
 		"run `botnode start --bootstrap` with the empty directory, then `botnode backup restore`"
 	hintRestore = "if the other nodes have a leader, move this node's data directory aside, " +
-		"start the node with an empty one, and run `botnode join`. If they have no leader, run `botnode recover`"
+		"and run `botnode setup` again, or without setup start the node with an empty one, and run `botnode join`. " +
+		"If they have no leader, run `botnode recover`"
 	hintKey = "nothing was changed. If the key is permanently lost, the data can't be decrypted. " +
 		"In that case, " + hintDamaged
 	hintRecover = "run `botnode recover` again: it resumes where it was interrupted"

@@ -22,13 +22,13 @@ var workerEveryday = everyday{
 	commands: []commandGroup{
 		{"See how the bot is doing", []string{"status", "logs", "errors", "why", "console"}},
 		{"Deploy and control it", []string{
-			"deploy", "rollback", "releases", "restart", "stop", "resume", "exec", "env", "files",
+			"deploy", "rollback", "releases", "restart", "stop", "resume", "exec", "env", "files", "config",
 		}},
 		{"Get started", []string{"dev", "start", "setup", "doctor", "new", "demo"}},
 	},
 	startFlags: []string{
 		"bootstrap", "join", "join-token-file", "token-file", "files", "accept-deploys",
-		"id", "data-dir", "cluster-addr", "http-addr", "backup-dir", "alert-webhook-file", "config",
+		"id", "data-dir", "cluster-addr", "http-addr", "backup-dir", "config",
 	},
 }
 
@@ -41,7 +41,7 @@ var authorEveryday = everyday{
 	},
 	startFlags: []string{
 		"bootstrap", "join", "join-token-file", "token-file",
-		"id", "data-dir", "cluster-addr", "http-addr", "backup-dir", "alert-webhook-file", "config",
+		"id", "data-dir", "cluster-addr", "http-addr", "backup-dir", "config",
 	},
 }
 

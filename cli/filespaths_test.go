@@ -70,8 +70,8 @@ func TestFilesAddAndRemove(t *testing.T) {
 
 func TestFilesAddKeepsWhatRunsTheBot(t *testing.T) {
 	for want, cp := range map[string]fsm.Copy{
-		"botnode run": {Supervisor: 2},
-		"--standby":   {Supervisor: 1, WantsStandby: true},
+		"botnode run":   {Supervisor: 2},
+		"standby=false": {Supervisor: 1, WantsStandby: true},
 	} {
 		onWorkerBed(t, 0, func(b *workerBed) {
 			cp.ID = 1

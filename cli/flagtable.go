@@ -25,7 +25,7 @@ var flagGroups = []struct {
 	{"Security flags", securityFlags},
 	{"Backup flags", backupFlags},
 	{"Proxy flags", proxyFlags},
-	{"Worker flags (for the COMMAND after --)", workerFlags},
+	{"Worker flags (for the COMMAND after --; botnode config set overrides most of them for the bot)", workerFlags},
 	{"Logging flags", logFlags},
 	{"Global flags", globalFlags},
 }
@@ -237,7 +237,7 @@ var logFlags = []flagDef{
 		usage: "format of the log on standard error"},
 	{scope: scopeStart, name: "alert-webhook-file", value: "FILE", def: "",
 		usage: "file with the URL of a Discord webhook, which is told of new errors and of a cluster that isn't ok. " +
-			"Use it on all nodes"},
+			"botnode config set alert_webhook overrides it on all nodes"},
 	{scope: scopeStart, name: "alert-error-text", def: false,
 		usage: "send the text of errors to the webhook too, although it may quote users' messages"},
 	{scope: scopeStart, name: "logs-keep", value: "DURATION", def: botlog.DefaultLimits().Keep,

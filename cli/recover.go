@@ -27,7 +27,8 @@ func (a backupCommands) recover() *cobra.Command {
 			"The new cluster has a new ID and all of this node's data. " +
 			"Committed writes that never reached this node are lost. " +
 			"The new cluster rejects old nodes that come back: " +
-			"to reuse one, start it with an empty --data-dir and run `botnode join`. " +
+			"to reuse one, start it with an empty --data-dir, and run `botnode setup` again, " +
+			"or without setup `botnode join`. " +
 			"Make sure that the other nodes are really gone: if a majority of them is still running, " +
 			"the old cluster continues alongside the new one.\n\n" +
 			"If several nodes survive, run this with --dry-run on each, " +
@@ -82,7 +83,8 @@ func (a backupCommands) recover() *cobra.Command {
 			return err
 		}
 		a.printf("\nrecovered node %s as cluster %s, generation %d (a counter of restores and recoveries)\nnext: "+
-			"start this node as before, then start each other node with an empty --data-dir and run `botnode join`\n",
+			"start this node as before, then start each other node with an empty --data-dir, "+
+			"and run `botnode setup` again, or without setup `botnode join`\n",
 			r.NodeID, res.Cluster, res.Generation)
 		return nil
 	}

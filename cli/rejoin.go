@@ -32,7 +32,7 @@ func preventRejoin(o *node.Options, rejoin bool, log *zap.Logger) error {
 	case rejoin || isMember(o.DataDir):
 		return os.Remove(path)
 	}
-	log.Info("this node has left its cluster and won't rejoin until you run `botnode join`; " +
+	log.Info("this node has left its cluster and won't rejoin until you run `botnode setup` or `botnode join`; " +
 		"if you no longer need the node, stop it or remove it from its supervisor")
 	o.Bootstrap = false
 	o.BootstrapExpect = 0

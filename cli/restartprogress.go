@@ -17,7 +17,7 @@ const pauseReminderEvery = 10 * time.Second
 func addWaitFlags(fs *pflag.FlagSet) {
 	fs.Bool("now", false, "don't wait for a quiet moment: open menus, forms, questions and music may end")
 	fs.Duration("wait", 0, "how long to wait at most for a quiet moment, as for music to end "+
-		"(default: the nodes' --worker-quiet-timeout)")
+		"(default: the setting worker_quiet_timeout)")
 }
 
 // waitFlags returns how long a restart may wait for a quiet moment, according to --now and --wait. It returns nil if
@@ -128,7 +128,7 @@ func (p *printer) warnOfOverlap(unsafe string) {
 }
 
 func unsafeOverlapText(unsafe string) string {
-	return "the program " + string(visible(unsafe)) + ", so with --worker-overlap the old and the new process can " +
+	return "the program " + string(visible(unsafe)) + ", so with worker_overlap the old and the new process can " +
 		"overwrite each other's data: remove that flag from the nodes"
 }
 
@@ -157,7 +157,7 @@ func processStepText(step *api.RestartStep) string {
 		return "waiting for a quiet moment, at most " + left.String() + ": " + string(visible(step.For)) +
 			" (to end the wait, deploy or restart with --now)"
 	case api.StepDraining:
-		return "the old process finishes its events (see --worker-drain-timeout)"
+		return "the old process finishes its events (see the setting worker_drain_timeout)"
 	case api.StepMigrating:
 		return "the deploy's migration runs on " + string(visible(step.For)) + "; `botnode rollback` ends it"
 	case api.StepExec:

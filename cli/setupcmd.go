@@ -55,13 +55,14 @@ func (a *app) setupCommand() *cobra.Command {
 	fs.StringArray("addr", nil,
 		"`HOST=IP`: where the other hosts reach HOST; may be repeated (default: where ssh arrives)")
 	fs.StringArray("node-env", nil,
-		"`NAME=VALUE` for all nodes, such as BOTNODE_WORKER_RERUNS=crash; NAME= removes it; may be repeated")
+		"`NAME=VALUE` for all nodes, such as BOTNODE_LOGS_KEEP=30d; NAME= removes it; may be repeated")
 	fs.StringVar(&o.Binary, "binary", "",
 		"`PATH` of a release's files, or of a checkout, for hosts with another system or processor")
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := readSetupFlags(&o, cmd, args); err != nil {
 			return err
 		}
+		a.warnOfOverridden(o.Settings)
 		return a.runSetup(cmd.Context(), o, boolFlag(fs, "yes"))
 	}
 	return c
@@ -229,8 +230,8 @@ func (a *app) deployThrough(ctx context.Context, c *api.Client, flags []string, 
 	return inner.root.ExecuteContext(ctx)
 }
 
-// backUpProject saves a backup on this computer after a deploy or a change of the variables, if that is the only way
-// in which the project's backups leave its hosts. A failure doesn't undo the change, so it is only a note.
+// backUpProject saves a backup on this computer after a deploy or a change of variables or settings, if that is the
+// only way in which the project's backups leave its hosts. A failure doesn't undo the change, so it is only a note.
 func (a *caller) backUpProject(ctx context.Context, c *api.Client, p *printer) {
 	if a.target.botFolder == "" {
 		return

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/node/alert"
 )
 
@@ -19,7 +20,7 @@ func (c *startConfig) alerts(fs *pflag.FlagSet) (secret string, err error) {
 	}
 	url, err := readSecret(path)
 	if err == nil {
-		secret, err = alert.Secret(url)
+		secret, err = admin.WebhookSecret(url)
 	}
 	if err != nil {
 		return "", usagef("--alert-webhook-file: %w", err)

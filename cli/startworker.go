@@ -49,43 +49,15 @@ func WorkerArgs(cmd *cobra.Command, args []string) error {
 
 // workerSettings reads the flags that say how a worker is run. It returns only usage errors.
 func workerSettings(fs *pflag.FlagSet) (link.Settings, error) {
-	s := link.Settings{
-		Standby: boolFlag(fs, "standby"), Exclusive: boolFlag(fs, "worker-exclusive"),
-		Overlap: boolFlag(fs, "worker-overlap"), Reruns: text(fs, "worker-reruns"),
-		MatchByOrder: boolFlag(fs, "worker-match-by-order"), Defer: boolFlag(fs, "worker-defer"),
-		Pace: boolFlag(fs, "worker-pace"), StandbyStateless: boolFlag(fs, "standby-stateless"),
-		StartsAtOnce: max(1, runtime.GOMAXPROCS(0)-1), // one core is left to the node, and to the parts that serve
-	}
-	if !slices.Contains([]string{link.RerunsAuto, link.RerunsCrash, link.RerunsNever, link.RerunsAlways}, s.Reruns) {
-		return s, usagef("--worker-reruns: invalid value %q: must be auto, never, crash or always", s.Reruns)
-	}
-	if s.Overlap && s.Exclusive {
-		return s, usagef("--worker-overlap and --worker-exclusive are opposites: remove one")
-	}
-	if s.Standby && s.Exclusive {
-		return s, usagef("--standby and --worker-exclusive are mutually exclusive: " +
-			"a standby is a second worker process")
-	}
-	for _, flag := range []struct {
-		name  string
-		least time.Duration
-		to    *int64
-	}{
-		{"worker-start-timeout", time.Millisecond, &s.StartTimeoutMS},
-		{"worker-event-timeout", time.Millisecond, &s.EventTimeoutMS},
-		{"worker-drain-timeout", time.Millisecond, &s.DrainTimeoutMS},
-		{"worker-load-timeout", 0, &s.LoadTimeoutMS},
-		{"worker-quiet-timeout", 0, &s.QuietTimeoutMS},
-		{"worker-canary", 0, &s.CanaryMS},
-		{"worker-linger", 0, &s.LingerMS},
-		{"worker-linger-voice", 0, &s.VoiceLingerMS},
-	} {
-		given := text(fs, flag.name)
-		d, err := time.ParseDuration(given)
-		if err != nil || d < flag.least || d > 24*time.Hour {
-			return s, usagef("--%s: invalid duration %q: must be between %v and 24h", flag.name, given, flag.least)
+	// One core is left to the node, and to the parts that serve.
+	s := link.Settings{StartsAtOnce: max(1, runtime.GOMAXPROCS(0)-1)}
+	for _, key := range link.SettingKeys {
+		if err := key.Set(&s, text(fs, key.Flag())); err != nil {
+			return s, usagef("--%s: %w", key.Flag(), err)
 		}
-		*flag.to = d.Milliseconds()
+	}
+	if key, found := s.ContradictsExclusive(); found {
+		return s, usagef("--%s and --worker-exclusive are mutually exclusive: remove one", key.Flag())
 	}
 	return s, nil
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/testkit/certtest"
 	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -117,6 +118,38 @@ func TestRun(t *testing.T) {
 		t.Error(out)
 	}
 	finishes(t, discord, box, box.terminate)
+}
+
+// The add-on in the bot's own process enforces the event timeout.
+func TestSettingReachesARealBot(t *testing.T) {
+	t.Parallel()
+	python := testproc.DiscordPy(t)
+	discord := simulated(t)
+	joe := startNode(t, withToken, discord, "joe", "--bootstrap", "--intents", "default,message_content",
+		"--proxy-addr", "127.0.0.1:0", "--", python, "testdata/bot.py")
+	defer joe.terminate()
+	joe.must("wait", "--for", "worker", "--timeout", "1m")
+	key := strings.Fields(joe.must("client-key", "create", "bot", "--rights", "events,rest,catchup"))[0]
+	box := launch(t, map[string]string{"BOTNODE_CLIENT_KEY": key, "BOTNODE_PROXY": joe.serves("proxy")},
+		"run", "--worker-name", "box", "--worker-event-timeout", "1h", "--", python, "testdata/bot.py")
+	defer box.terminate()
+	says := func(text string, args ...string) {
+		t.Helper()
+		wait.For(t, text, func() error {
+			out := joe.must(args...)
+			return wait.That(strings.Contains(out, text), "%s", out)
+		})
+	}
+	says("5m0s on joe; 1h0m0s on box", "status")
+
+	joe.must("config", "set", "worker_event_timeout=50ms")
+	if out := joe.must("status"); strings.Contains(out, "flags differ") {
+		t.Error(out)
+	}
+	joe.must("restart")
+	_, err := discord.Say(sim.Say{Channel: discord.TextChannels(discord.GuildIDs()[0])[0], Content: "!slow"})
+	must(t, err)
+	says(`"timed_out": 1`, "worker", "status", "--json")
 }
 
 func TestMistakesAboutWorkers(t *testing.T) {

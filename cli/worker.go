@@ -48,8 +48,8 @@ func (a workerCommands) command() *cobra.Command {
 func (a workerCommands) endLingering() *cobra.Command {
 	return a.remote(&cobra.Command{
 		Use: "end-lingering", Short: "End the old worker processes that stay after a deploy", Args: exactly(),
-		Long: "With --worker-overlap, the old process lingers after a deploy for its open menus, questions, timers " +
-			"and voice connections. This ends them. Listeners that are at work get --worker-drain-timeout to finish.",
+		Long: "With worker_overlap, the old process lingers after a deploy for its open menus, questions, timers " +
+			"and voice connections. This ends them. Listeners that are at work get worker_drain_timeout to finish.",
 	}, commandTimeout, func(ctx context.Context, client *api.Client, _ []string) error {
 		w, err := client.Worker().Status(ctx)
 		if err != nil {
@@ -74,7 +74,7 @@ func (a workerCommands) restart() *cobra.Command {
 		Use: "restart", Short: "Restart the worker without losing events", Args: exactly(),
 		Long: "Start a new worker process from the bot's current files, for example to deploy a new version. " +
 			"The old process serves until no menu, form or question is in use, and then exits. " +
-			"Events wait until the new one has loaded. With --worker-overlap it starts beside the old one.\n\n" +
+			"Events wait until the new one has loaded. With worker_overlap it starts beside the old one.\n\n" +
 			"Returns when the new process is active. Exits with 1 if the new process exits first, " +
 			"or with 3 on timeout. The restart continues if the command is interrupted.",
 	}

@@ -120,6 +120,9 @@ const (
 	KindChangeEnv     Kind = 56
 	KindSetPlainNames Kind = 108
 
+	// Where a bot's alerts go.
+	KindSetAlertWebhook Kind = 109
+
 	// The parts of a worker.
 	KindLaunchPart  Kind = 57
 	KindJudgeCanary Kind = 58
@@ -237,6 +240,8 @@ var table = map[Kind]func() Command{
 
 	KindChangePaths:      func() Command { return new(ChangePaths) },
 	KindReportFileLimits: func() Command { return new(ReportFileLimits) },
+
+	KindSetAlertWebhook: func() Command { return new(SetAlertWebhook) },
 
 	KindReportDisk: func() Command { return new(ReportDisk) },
 

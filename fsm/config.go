@@ -42,6 +42,11 @@ type Config struct {
 	CatchUpMS    int64 `json:"catch_up_ms,omitempty"`
 	// WorkerParts spreads the worker over the nodes. It is "", PartsOfManager, or what ParseRanges reads.
 	WorkerParts string `json:"worker_parts,omitempty"`
+	// WorkerSettings override the nodes' flags that say how the worker is run, by the names of link.SettingKeys. The
+	// map is never changed in place.
+	WorkerSettings map[string]string `json:"worker_settings,omitempty"`
+	// AlertErrorText overrides the nodes' flag that adds the errors' texts to alerts, unless it is nil.
+	AlertErrorText *bool `json:"alert_error_text,omitempty"`
 	// InterruptedNotice and DeadMenuNotice are what a worker's users are told: see NoticeText. "" stands for the
 	// default text, and NoticeOff for no notice.
 	InterruptedNotice string `json:"interrupted_notice,omitempty"`
@@ -204,6 +209,10 @@ func (c *Configure) apply(s *State) Result {
 	if !s.hasRules(RulesInterruptions) {
 		cfg.InterruptedNotice = ""
 		cfg.DeadMenuNotice = ""
+	}
+	if !s.hasRules(rulesSettings) {
+		cfg.WorkerSettings = nil
+		cfg.AlertErrorText = nil
 	}
 	policies, err := cfg.Policies()
 	if err != nil {

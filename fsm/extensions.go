@@ -34,9 +34,10 @@ const (
 	extensionInterruptions uint64 = 25
 	extensionFullDisks     uint64 = 26
 	extensionLastRestarts  uint64 = 27
-	extensionPlainNames    uint64 = 30
+	extensionAlertWebhooks uint64 = 28
+	extensionPlainNames    uint64 = 29
 
-	extensionReleaseAdditions uint64 = 31
+	extensionReleaseAdditions uint64 = 30
 )
 
 // extensions lists the state's extensions by number.
@@ -69,6 +70,7 @@ func (s *State) extensions() []extension {
 		{extensionInterruptions, s.anyInterruptions(), s.encodeInterruptions, s.decodeInterruptions},
 		{extensionFullDisks, s.anyDiskFacts(), s.encodeFullDisks, s.decodeFullDisks},
 		{extensionLastRestarts, s.anyLastRestart(), s.encodeLastRestarts, s.decodeLastRestarts},
+		{extensionAlertWebhooks, s.anyAlertWebhook(), s.encodeAlertWebhooks, s.decodeAlertWebhooks},
 		{extensionPlainNames, s.anyPlainNames(), s.encodePlainNames, s.decodePlainNames},
 		{extensionReleaseAdditions, s.anyReleaseAdditions(), s.encodeReleaseAdditions, s.decodeReleaseAdditions},
 	}

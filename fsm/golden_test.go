@@ -134,6 +134,7 @@ func samples() map[Kind]Command {
 		KindReportFileLimits: &ReportFileLimits{Bot: "b", Node: joe, FileLimits: FileLimits{"u", dataPaths}},
 		KindChangeEnv:        &ChangeEnv{"b", 1, []EnvVariable{{"A", "v", "ci", 2}}, []string{"B"}, true, 3},
 		KindSetPlainNames:    &SetPlainNames{"b", 1, []string{"A", "B"}},
+		KindSetAlertWebhook:  &SetAlertWebhook{Bot: "b", Rev: 1, URL: "u"},
 		KindStartExec:        &StartExec{ExecRef{"b", 7, joe}, true},
 		KindBeginMigration:   &BeginMigration{ExecRef{"b", 7, joe}},
 		KindEndExec:          &EndExec{ExecRef{"b", 7, joe}, "why"},

@@ -69,6 +69,8 @@ var rulesOf = map[Kind]uint64{
 	KindAllow:      RulesInterruptions,
 	KindReportDisk: rulesFullDisk,
 
+	KindSetAlertWebhook: rulesSettings,
+
 	KindErase:        rulesErasure,
 	KindErased:       rulesErasure,
 	KindExpireEvents: rulesErasure,
@@ -123,6 +125,9 @@ const RulesReleaseCommand = 10
 
 // RulesSharedWait are the first rules under which the parts of a worker share one limit for their quiet moments.
 const RulesSharedWait = 10
+
+// rulesSettings are the first rules under which a bot's settings override the nodes' flags for workers and alerts.
+const rulesSettings = 10
 
 // Effects that later rules added to existing commands.
 const (

@@ -156,6 +156,8 @@ type Bot struct {
 	Name      string
 	Config    Config
 	ConfigRev uint64
+	// AlertWebhook is the one setting that is a secret.
+	AlertWebhook AlertWebhook
 	// Sweeps counts the Sweep commands that took effect.
 	Sweeps uint64
 	// ScansEnded counts the erasures and expiries that have been completed. Code that keeps journal entries must drop

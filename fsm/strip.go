@@ -25,6 +25,7 @@ func (b *Bot) stripped() *Bot {
 	b.abandonExecs()
 	next := b.tombstone()
 	next.Config = b.Config
+	next.AlertWebhook = b.AlertWebhook
 	next.kv = b.kv
 	next.Files = b.Files
 	next.Releases = b.Releases

@@ -49,14 +49,15 @@ var (
 		"If you can't, remove the node from the cluster and start it with an empty --data-dir")
 	// ErrJoining means that a join was begun and may have succeeded.
 	ErrJoining = errors.New("this node hasn't finished joining a cluster: " +
-		"repeat the earlier `botnode join`, or start the node with an empty --data-dir")
+		"repeat the earlier `botnode setup` or `botnode join`, or start the node with an empty --data-dir")
 	// ErrAlreadyMember means that there is nothing to join or to bootstrap.
 	ErrAlreadyMember = errors.New("this node already belongs to a cluster: " +
 		"to move it to another cluster, run `botnode leave`, then start it with an empty --data-dir")
 	// ErrDiverged is returned for the directory of a node whose state differed from
 	// the majority's.
 	ErrDiverged = errors.New("this node's state diverged from the majority's: " +
-		"keep this --data-dir for a bug report, start the node with an empty one, and run `botnode join` again")
+		"keep this --data-dir for a bug report, start the node with an empty one, " +
+		"and run `botnode setup` again, or without setup `botnode join`")
 	// ErrBadID is returned for an id that can't be a node's.
 	ErrBadID = errors.New("a node id must be 1 to 100 letters, digits, dots, dashes or underscores: " +
 		"choose another --id")

@@ -62,7 +62,7 @@ func TestNewerProgramAsksForMore(t *testing.T) {
 		must(t, l.WaitSettled(ctx)) // the first program has to have made the configuration
 		restart(ctx, t, l, "joe")
 		problem(ctx, t, l.Node("joe"), "intents_differ", "message_content", "Message Content Intent",
-			"`botnode config set intents=default,message_content`", "`--intents default,-message_content`")
+			"`botnode config set intents=default,message_content`", "`--intents=default,-message_content`")
 		wait.Until(t, "the log has it, too", func() bool { return len(coded(log, "intents_differ")) == 1 })
 		if st := labtest.Status(ctx, t, l.Node("joe")); hasProblem(st, "missing_intents") {
 			t.Errorf("%+v", st.Problems)

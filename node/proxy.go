@@ -53,8 +53,11 @@ func (n *Node) LeadsAlone() bool { return clusterView{n}.LeadsAlone() }
 // Fresh implements proxy.Backend.
 func (n *Node) Fresh() bool { return n.Member() && n.manager.Fresh() }
 
-// MeasuresWorkers registers what tells the status about the workers' processes that this node serves.
-func (n *Node) MeasuresWorkers(usage func() status.CopyUsage) { n.report.MeasuresWorkers(usage) }
+// MeasuresWorkers registers what tells the status about the workers' processes and supervisors that this node
+// serves.
+func (n *Node) MeasuresWorkers(usage func() status.CopyUsage, flags func() []status.Flags) {
+	n.report.MeasuresWorkers(usage, flags)
+}
 
 // ServesProxy registers the node's proxy for the status: its listen address and its number of clients.
 func (n *Node) ServesProxy(addr string, clients func() int) {

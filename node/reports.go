@@ -30,7 +30,7 @@ func (n *Node) openReports() {
 			Started: n.started, ClusterID: n.ClusterID, State: n.Replica,
 			Identity: n.identity, Raft: r, Manager: n.manager, Bots: n.bots, Backups: n.backups, Peers: n.peers,
 			CatchingUp: n.member.CatchingUp, Problems: &n.problems, ClusterName: n.o.ClusterName,
-			StoodDown: n.stoodDownFolders,
+			StoodDown: n.stoodDownFolders, AlertFlags: status.AlertFlags(n.o.ID, n.o.Alerts.URL, n.o.Alerts.Text),
 		},
 		HTTPAddr: n.o.HTTPAddr, Insecure: n.o.Insecure, Members: n.gossip,
 		Transport: n.transport, Keys: n.keys, Hashes: n.hashes,

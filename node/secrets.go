@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/envfile"
 	"github.com/botnode/botnode/internal/fileset"
@@ -79,14 +80,16 @@ func (n *Node) readEnvSecrets() <-chan struct{} {
 	for _, bot := range n.o.Bots {
 		var env fsm.Env
 		var files fileset.Set
+		var webhook string
 		_, _ = n.Replica.Bot(bot.Name, func(b *fsm.Bot) { // a bot that is gone has no values
 			env = b.Env
 			files = b.Files.Set
+			webhook = b.AlertWebhook.URL
 		})
 		if e.bots[bot.Name] == nil {
 			e.bots[bot.Name] = new(botSecrets)
 		}
-		if e.bots[bot.Name].update(&env, files) {
+		if e.bots[bot.Name].update(&env, files, webhook) {
 			hasChanged = true
 		}
 	}
@@ -100,8 +103,8 @@ func (n *Node) readEnvSecrets() <-chan struct{} {
 	return e.stale
 }
 
-// update takes a bot's variables and replicated files, and reports whether its secrets have changed.
-func (b *botSecrets) update(env *fsm.Env, files fileset.Set) bool {
+// update takes a bot's variables, replicated files and webhook, and reports whether its secrets have changed.
+func (b *botSecrets) update(env *fsm.Env, files fileset.Set, webhook string) bool {
 	var envFiles []*fileset.File
 	var sums []fileset.Sum
 	for f := range files.All() {
@@ -111,6 +114,9 @@ func (b *botSecrets) update(env *fsm.Env, files fileset.Set) bool {
 		}
 	}
 	variables := env.Pairs()
+	if token, err := admin.WebhookSecret(webhook); err == nil {
+		variables = append(variables, "the webhook="+token) // no name with a space can be marked as plain
+	}
 	if slices.Equal(variables, b.variables) && slices.Equal(sums, b.fileSums) && slices.Equal(env.Plain, b.plain) {
 		return false
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/botnode/botnode/proxy/clients"
 	"github.com/botnode/botnode/worker/controller"
 	"github.com/botnode/botnode/worker/link"
+	"github.com/botnode/botnode/worker/protocol"
 )
 
 // Options configure a Server.
@@ -184,6 +185,9 @@ func (s *Server) Clients() int {
 
 // WorkerUsage describes the copies of workers that this server serves, by id.
 func (s *Server) WorkerUsage() map[uint64]controller.Usage { return s.host.Usage() }
+
+// WorkerSettings describes the supervisors of workers that are connected to this server.
+func (s *Server) WorkerSettings() []protocol.SupervisorSettings { return s.host.Settings() }
 
 // Close tells the clients to reconnect elsewhere, gives requests a moment to finish, cancels the rest, and waits for
 // them.

@@ -34,10 +34,13 @@ type nodeLink struct {
 	url       string      // where copies reach the node
 	forwarder *forwarder  // nil for the supervisor's own node
 	refuses   atomic.Bool // the node's last answer has refused the supervisor's key
+	// inForce are the supervisor's settings as the node has last told them. It is never nil.
+	inForce atomic.Pointer[link.Settings]
 }
 
 func newNodeLink(s *Supervisor, n Node) (*nodeLink, error) {
 	l := &nodeLink{s: s, node: n, log: s.log, url: "http://" + n.Addr}
+	l.inForce.Store(&s.o.Settings)
 	if n.Dial == nil {
 		return l, nil
 	}
@@ -58,6 +61,7 @@ func (l *nodeLink) run() {
 			return
 		}
 		l.log.Debug("worker supervisor connected to the node")
+		l.inForce.Store(&l.s.o.Settings) // on a new link, the node says only what differs from the hello
 		newSession(l, conn).run()
 		if pause.For(l.s.leaving, firstRetry) != nil {
 			return

@@ -92,7 +92,7 @@ func (EmptyRun) Close(context.Context, bool) {}
 
 // prepare has the keeper open the place of a copy. The caller closes the result, even after an error.
 func (s *Supervisor) prepare(ctx context.Context, at *Place) (_ Run, err error) {
-	at.Overlap = s.o.Settings.Overlap
+	at.Overlap = s.nodes[0].inForce.Load().Overlap // a supervisor with a keeper has only its own node
 	if s.o.Dir != "" {
 		// The links are resolved now, so that a copy stays in its folder if somebody points a link at newer code.
 		if at.Dir, err = filepath.EvalSymlinks(s.o.Dir); err != nil {

@@ -116,7 +116,7 @@ func (x *session) serve(orders <-chan link.Message) (err error) {
 		case <-hurrying:
 			hurrying = nil
 			err = x.leave()
-			drain := time.Duration(x.s.o.Settings.DrainTimeoutMS) * time.Millisecond
+			drain := time.Duration(x.inForce.Load().DrainTimeoutMS) * time.Millisecond
 			overdue = time.After(drain + x.s.o.times.grace + x.s.o.times.margin)
 		case <-overdue:
 			err = errLeaveEnd
@@ -143,6 +143,8 @@ func (x *session) handle(ctx context.Context, m link.Message) error {
 		x.stale = !m.Fresh
 		x.leadsAlone = m.LeadsAlone
 		x.pauseOrResume()
+	case link.OpSettings:
+		x.inForce.Store(cmp.Or(m.Settings, &x.s.o.Settings))
 	case link.OpStart:
 		x.start(ctx, m)
 	case link.OpStop:

@@ -155,6 +155,30 @@ func TestLeaveIsBounded(t *testing.T) {
 	become(t, pids, dead)
 }
 
+// placeSpy is a keeper that tells of each place, and lets no copy start.
+type placeSpy chan Place
+
+func (s placeSpy) Open(_ context.Context, at *Place) (Run, error) {
+	s <- *at
+	return EmptyRun{}, errors.New("no start")
+}
+
+func TestSupervisorFollowsTheSettingsInForce(t *testing.T) {
+	places := make(placeSpy, 1)
+	b := newBed(t, family, func(o *Options, _ *fakeNode) {
+		o.Settings = link.Settings{StartTimeoutMS: 3_600_000, DrainTimeoutMS: 3_600_000}
+		o.Keeper = places
+		o.times.grace, o.times.margin = 0, 0
+	})
+	l := b.node.link()
+	l.send(link.Message{Op: link.OpSettings, Settings: &link.Settings{Overlap: true, StartTimeoutMS: 50, DrainTimeoutMS: 50}})
+	l.start(1)
+	if !receive(t, "the place", places).Overlap {
+		t.Error("the place has no overlap")
+	}
+	receive(t, "Leave, without an answer of the node", b.leaves())
+}
+
 // When all nodes stop at once, the last one has no majority to hand anything over with.
 func TestLeaveDoesntWaitForANodeOutOfContact(t *testing.T) {
 	b := newBed(t, family, func(o *Options, _ *fakeNode) { o.times.stale = time.Millisecond })

@@ -171,7 +171,10 @@ func (s *Supervisor) Refused() <-chan error { return s.refused }
 // copies all the same, and the supervisor kills those that don't stop in time.
 func (s *Supervisor) Leave() {
 	s.leave()
-	start := time.Duration(s.o.Settings.StartTimeoutMS) * time.Millisecond
+	var start time.Duration
+	for _, l := range s.nodes {
+		start = max(start, time.Duration(l.inForce.Load().StartTimeoutMS)*time.Millisecond)
+	}
 	bound := time.AfterFunc(start, s.hurry)
 	defer bound.Stop()
 	s.linked.Wait()

@@ -165,6 +165,8 @@ type Bot struct {
 	Timers BotTimers `json:"timers"`
 	// Worker is the program that the cluster runs for the bot; nil if there is none.
 	Worker *Worker `json:"worker,omitempty"`
+	// Settings say how the worker restarts, and where alerts go, sorted by key.
+	Settings []Setting `json:"settings,omitempty"`
 }
 
 // BotTimers sums up a bot's timers that haven't fired.

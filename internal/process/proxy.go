@@ -54,7 +54,7 @@ func (p *Process) startProxy() (err error) {
 	}
 	p.node.SetWorkers(p.Drain)
 	p.node.ServeWorkerMessages(p.proxy.Deliver)
-	p.node.MeasuresWorkers(p.workerUsage)
+	p.node.MeasuresWorkers(p.workerUsage, p.workerFlags)
 	if o.Listener != nil {
 		p.node.ServesProxy(p.ProxyAddr(), p.proxy.Clients)
 	}
@@ -69,6 +69,13 @@ func (p *Process) workerUsage() status.CopyUsage {
 			MemoryBytes: u.MemoryBytes, CPUPercent: u.CPUPercent, EventsWaitFor: u.EventsWaitFor,
 			RerunWaitingMS: u.RerunWaiting.Milliseconds(), ShardsTold: u.ShardsTold,
 		}
+	}
+	return all
+}
+
+func (p *Process) workerFlags() (all []status.Flags) {
+	for _, s := range p.proxy.WorkerSettings() {
+		all = append(all, status.Flags(s))
 	}
 	return all
 }

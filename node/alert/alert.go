@@ -3,6 +3,7 @@
 package alert
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"math/rand/v2"
@@ -27,7 +28,7 @@ const (
 	settleTime = time.Minute
 )
 
-// Options say where alerts go.
+// Options say where alerts go, unless a bot's own settings say otherwise.
 type Options struct {
 	// URL is the webhook's, and a secret; "" for no alerts.
 	URL string
@@ -43,60 +44,96 @@ type Alerter struct {
 	Transport http.RoundTripper
 	Log       *zap.Logger
 
-	retryAt, errorsAt time.Time // the earliest times of the next message, and of the next about errors
-	told              []string  // the symptoms that were sent since the cluster was last ok
-	changed           time.Time // since when the health has differed from what was sent; zero if it doesn't
-	wasOK             bool      // whether the health was ok at that time
+	webhooks map[string]*webhook // by URL
+	errorsAt time.Time           // the earliest time of the next message about errors
+}
+
+// webhook is what an Alerter remembers of one URL.
+type webhook struct {
+	url     string
+	retryAt time.Time // the earliest time of the next message
+	told    []string  // the symptoms that were sent since the cluster was last ok
+	changed time.Time // since when the health has differed from what was sent; zero if it doesn't
+	wasOK   bool      // whether the health was ok at that time
 }
 
 // Run sends alerts until ctx ends.
 func (a *Alerter) Run(ctx context.Context) {
-	if a.URL == "" {
-		return
-	}
 	pause.Every(ctx, lookEvery, func(now time.Time) {
+		byBot := a.followSettings()
+		if len(a.webhooks) == 0 {
+			return
+		}
 		st, err := a.Status(ctx)
 		if err != nil || !a.State.Member() {
 			return
 		}
-		a.alertHealth(ctx, &st, now)
+		for _, to := range a.webhooks {
+			a.alertHealth(ctx, to, &st, now)
+		}
 		if st.State == "leader" && !st.Stale && !now.Before(a.errorsAt) {
-			a.alertErrors(ctx, &st, now)
+			a.alertErrors(ctx, byBot, &st, now)
 		}
 	})
 }
 
+// followSettings returns the options in force for each bot that has a webhook, and keeps a.webhooks to their URLs. It
+// reads the state that this node has applied, and so needs no quorum.
+func (a *Alerter) followSettings() map[string]Options {
+	byBot := make(map[string]Options)
+	a.State.View(func(s *fsm.State) {
+		for _, name := range s.BotNames() {
+			byBot[name] = a.optionsOf(s.Bot(name))
+		}
+	})
+	if len(byBot) == 0 { // a cluster without a bot still has a health
+		byBot[""] = a.Options
+	}
+	maps.DeleteFunc(byBot, func(_ string, o Options) bool { return o.URL == "" || o.URL == fsm.WebhookOff })
+	inUse := make(map[string]*webhook)
+	for _, o := range byBot {
+		inUse[o.URL] = cmp.Or(a.webhooks[o.URL], &webhook{url: o.URL})
+	}
+	a.webhooks = inUse
+	return byBot
+}
+
+// optionsOf lays a bot's settings over the node's flags.
+func (a *Alerter) optionsOf(b *fsm.Bot) Options {
+	return Options{URL: cmp.Or(b.AlertWebhook.URL, a.URL), Text: *cmp.Or(b.Config.AlertErrorText, &a.Text)}
+}
+
 // alertHealth tells of a cluster that has new symptoms, or is ok again, once that has lasted for settleTime. It needs
 // no quorum. Every node sends such alerts, since no node knows whether another one can.
-func (a *Alerter) alertHealth(ctx context.Context, st *api.Status, now time.Time) {
+func (a *Alerter) alertHealth(ctx context.Context, to *webhook, st *api.Status, now time.Time) {
 	ok := st.Health == "ok"
 	untold := slices.DeleteFunc(append(symptoms(st), st.Health), func(symptom string) bool {
-		return slices.Contains(a.told, symptom)
+		return slices.Contains(to.told, symptom)
 	})
-	recovered := ok && a.told != nil
+	recovered := ok && to.told != nil
 	worsened := !ok && len(untold) > 0
 	if !recovered && !worsened {
-		a.changed = time.Time{}
+		to.changed = time.Time{}
 		return
 	}
-	if a.changed.IsZero() || ok != a.wasOK {
-		a.changed = now
-		a.wasOK = ok
+	if to.changed.IsZero() || ok != to.wasOK {
+		to.changed = now
+		to.wasOK = ok
 		return
 	}
-	if now.Sub(a.changed) < settleTime || !a.send(ctx, healthMessage(st)) {
+	if now.Sub(to.changed) < settleTime || !a.send(ctx, to, healthMessage(st)) {
 		return
 	}
-	a.changed = time.Time{}
+	to.changed = time.Time{}
 	if recovered {
-		a.told = nil
+		to.told = nil
 	} else {
-		a.told = append(a.told, untold...)
+		to.told = append(to.told, untold...)
 	}
 }
 
 // alertErrors tells of the groups of errors that no alert has named yet, and has the cluster mark them as sent.
-func (a *Alerter) alertErrors(ctx context.Context, st *api.Status, now time.Time) {
+func (a *Alerter) alertErrors(ctx context.Context, byBot map[string]Options, st *api.Status, now time.Time) {
 	fresh := make(map[string]fsm.ErrorList)
 	a.State.View(func(s *fsm.State) {
 		for _, bot := range s.BotNames() {
@@ -108,8 +145,9 @@ func (a *Alerter) alertErrors(ctx context.Context, st *api.Status, now time.Time
 		}
 	})
 	for _, bot := range slices.Sorted(maps.Keys(fresh)) {
-		if !a.send(ctx, errorsMessage(st, bot, fresh[bot], a.Text)) {
-			return
+		o, hasWebhook := byBot[bot]
+		if !hasWebhook || !a.send(ctx, a.webhooks[o.URL], errorsMessage(st, bot, fresh[bot], o.Text)) {
+			continue
 		}
 		a.errorsAt = now.Add(errorsEvery)
 		done := &fsm.ReportErrors{Bot: bot, ID: rand.Uint64()}
@@ -121,14 +159,14 @@ func (a *Alerter) alertErrors(ctx context.Context, st *api.Status, now time.Time
 }
 
 // send reports whether Discord has taken a message.
-func (a *Alerter) send(ctx context.Context, content string) bool {
-	if time.Now().Before(a.retryAt) {
+func (a *Alerter) send(ctx context.Context, to *webhook, content string) bool {
+	if time.Now().Before(to.retryAt) {
 		return false
 	}
-	wait, err := a.post(ctx, content)
+	wait, err := a.post(ctx, to.url, content)
 	if err != nil && ctx.Err() == nil {
-		a.retryAt = time.Now().Add(wait)
-		a.Log.Warn("can't send an alert to the webhook of --alert-webhook-file; will retry",
+		to.retryAt = time.Now().Add(wait)
+		a.Log.Warn("can't send an alert to the webhook; will retry",
 			zap.String("code", "alert_failed"), zap.Duration("after", wait), zap.Error(err))
 	}
 	return err == nil

@@ -7,12 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"strconv"
-	"strings"
 	"time"
-
-	"github.com/botnode/botnode/transport"
 )
 
 const (
@@ -26,37 +22,15 @@ const (
 	suppressEmbeds = 1 << 2
 )
 
-// Secret checks a webhook's URL, and returns its token. The error doesn't quote the URL.
-func Secret(address string) (token string, err error) {
-	u, err := url.Parse(address)
-	if err == nil && u.Host != "" && keepsTokenSecret(u) {
-		_, rest, _ := strings.Cut(u.Path, "/webhooks/")
-		_, token, _ = strings.Cut(rest, "/")
-	}
-	if token == "" {
-		return "", errors.New("expected a URL like https://discord.com/api/webhooks/ID/TOKEN: " +
-			"copy it from the channel's settings, under Integrations")
-	}
-	return token, nil
-}
-
-// keepsTokenSecret reports whether requests to a URL are encrypted, or stay on this machine.
-func keepsTokenSecret(u *url.URL) bool {
-	if u.Scheme == "http" {
-		return transport.IsLoopback(u.Hostname())
-	}
-	return u.Scheme == "https"
-}
-
 // post sends a message that pings nobody, and follows no redirect. After a failure it says how long to wait before the
 // next attempt. Its errors never contain the URL.
-func (a *Alerter) post(ctx context.Context, content string) (wait time.Duration, err error) {
+func (a *Alerter) post(ctx context.Context, url, content string) (wait time.Duration, err error) {
 	ctx, cancel := context.WithTimeout(ctx, postTimeout)
 	defer cancel()
 	body, _ := json.Marshal(map[string]any{ // these types can be encoded
 		"content": content, "flags": suppressEmbeds, "allowed_mentions": map[string]any{"parse": []string{}},
 	})
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, a.URL, bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, url, bytes.NewReader(body))
 	if err != nil {
 		return refusedPause, errors.New("the URL is invalid")
 	}

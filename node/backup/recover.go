@@ -87,7 +87,7 @@ func (p RecoveryRecord) ObsoleteHint(cluster string) string {
 		return ""
 	}
 	return fmt.Sprintf("cluster %s lost its quorum and was recovered as %s, so this node's data is obsolete; "+
-		"start the node with an empty --data-dir, then run `botnode join`",
+		"start the node with an empty --data-dir, then run `botnode setup` again, or without setup `botnode join`",
 		cluster, p.NewCluster)
 }
 
@@ -220,7 +220,8 @@ func (r *Recovery) check() error {
 		err := fmt.Errorf("%w: %w: at %s, cluster %s became cluster %s (the restore counter rose to %d)",
 			errs.ErrRefused, ErrRecovered,
 			r.file.BegunAt.Format(time.RFC3339), r.file.OldCluster, r.file.NewCluster, r.file.Generation)
-		return errs.WithHint(err, "start this node, then add the other nodes with `botnode join`")
+		return errs.WithHint(err,
+			"start this node, then add the other nodes with `botnode setup`, or without setup with `botnode join`")
 	case others == 0:
 		return errs.WithHint(fmt.Errorf("%w: node %s is the only voter of its cluster", errs.ErrRefused, r.NodeID),
 			"no recovery is needed: just start the node")

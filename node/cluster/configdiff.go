@@ -62,5 +62,9 @@ func fieldsOf(c fsm.Config) (out map[string]json.RawMessage) {
 	if b, err := json.Marshal(c); err == nil {
 		_ = json.Unmarshal(b, &out) // can't fail: b was just marshaled
 	}
+	delete(out, "worker_settings") // each of them is a key of its own
+	for key, value := range c.WorkerSettings {
+		out[key] = json.RawMessage(value)
+	}
 	return out
 }

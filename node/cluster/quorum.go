@@ -27,7 +27,7 @@ func (m *Member) checkQuorumWithout(ctx context.Context, id string) (refused, hi
 	names := strings.Join(needed, ", ")
 	return fmt.Sprintf("the cluster would lose its quorum without %s (unavailable voters: %s)", id, names),
 		"start the voters that are down, and wait until they have caught up. " +
-			"If a voter lost its disk, add it again with `botnode join`. " +
+			"If a voter lost its disk, run `botnode setup` again, or without setup add it with `botnode join`. " +
 			"If a voter is permanently gone, first remove it with `botnode node remove`"
 }
 

@@ -44,7 +44,8 @@ func (m *Member) Start() error {
 		m.o.Go(m.retryJoin)
 	default:
 		bootstrap := "restart with `botnode start --bootstrap`, or have another node join " + m.o.Transport.Addr()
-		m.o.Log.Info("waiting to join a cluster, or for another node to join this one",
+		m.o.Log.Info("waiting to join a cluster, or for another node to join this one. "+
+			"If `botnode setup` has made this node, run that again in place of these hints",
 			zap.String("to_join_a_node", m.o.joinHint()),
 			zap.String("to_start_a_cluster", bootstrap))
 	}

@@ -30,7 +30,8 @@ const authorityTimeout = 4 * time.Second
 func (k *Keys) AwaitAuthority(ctx context.Context) error {
 	if !k.state.Member() {
 		return errs.WithHint(errs.ErrNotInCluster,
-			"run `botnode join PEER` first, or `botnode init` to create a new cluster")
+			"first run `botnode setup` again; without setup, run `botnode join PEER`, "+
+				"or `botnode init` to create a new cluster")
 	}
 	ctx, cancel := context.WithTimeout(ctx, authorityTimeout)
 	defer cancel()

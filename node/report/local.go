@@ -40,11 +40,19 @@ type Local struct {
 	StoodDown func() []api.StoodDownFolder
 	// ClusterName is this node's name for its cluster; may be "".
 	ClusterName string
+	// AlertFlags are the node's own flags for alerts.
+	AlertFlags status.Flags
 
-	proxy   atomic.Pointer[proxy]                   // nil without one
-	rates   atomic.Pointer[rates]                   // nil in the first second
-	command atomic.Pointer[workerCommand]           // nil without a worker
-	usage   atomic.Pointer[func() status.CopyUsage] // nil if the node can serve no worker
+	proxy   atomic.Pointer[proxy]         // nil without one
+	rates   atomic.Pointer[rates]         // nil in the first second
+	command atomic.Pointer[workerCommand] // nil without a worker
+	served  atomic.Pointer[servedWorkers] // nil if the node can serve no worker
+}
+
+// servedWorkers tells of the workers that the node serves.
+type servedWorkers struct {
+	usage func() status.CopyUsage
+	flags func() []status.Flags
 }
 
 // proxy is what the node knows of its proxy.
@@ -56,8 +64,11 @@ type proxy struct {
 // ServesProxy registers the node's proxy for the status: its listen address and its number of clients.
 func (l *Local) ServesProxy(addr string, clients func() int) { l.proxy.Store(&proxy{addr, clients}) }
 
-// MeasuresWorkers registers what tells the status about the workers' processes that this node serves.
-func (l *Local) MeasuresWorkers(usage func() status.CopyUsage) { l.usage.Store(&usage) }
+// MeasuresWorkers registers what tells the status about the workers' processes and supervisors that this node
+// serves.
+func (l *Local) MeasuresWorkers(usage func() status.CopyUsage, flags func() []status.Flags) {
+	l.served.Store(&servedWorkers{usage, flags})
+}
 
 // role names this node's role in its cluster.
 func (l *Local) role() string {
@@ -109,13 +120,15 @@ func (l *Local) Report() status.Report {
 		ClusterName: l.ClusterName,
 		StoodDown:   l.StoodDown(),
 		Readiness:   l.readiness(),
+		Flags:       []status.Flags{l.AlertFlags},
 	}
 	if p := l.proxy.Load(); p != nil {
 		rep.ProxyAddr = p.addr
 		rep.Clients = p.clients()
 	}
-	if usage := l.usage.Load(); usage != nil {
-		rep.Copies = (*usage)()
+	if served := l.served.Load(); served != nil {
+		rep.Copies = served.usage()
+		rep.Flags = append(rep.Flags, served.flags()...)
 	}
 	for ref, s := range l.Manager.Status() {
 		if !s.Mine {

@@ -97,6 +97,7 @@ func (c *Cluster) statusFrom(reports map[string]status.Report) api.Status {
 			bot.Backlog = status.Backlog(s.Bot(name), c.Manager.BacklogBound(s), shards)
 			bot.Timers = status.Timers(s, s.Bot(name), c.Clock())
 			bot.Worker = c.workers.Observe(s, s.Bot(name), time.Now(), live)
+			bot.Settings = status.Settings(s.Bot(name), reports)
 			status.AddUsage(bot.Worker, reports)
 			st.Bots = append(st.Bots, bot)
 			st.Shards = append(st.Shards, shards...)

@@ -18,6 +18,6 @@ func APIMismatch(p *Requirements, configured string) (problem api.Problem, ok bo
 			p.Bot, configured, p.API),
 		Hint: "to switch the bot to the new address, run `botnode config set discord_api=" + p.API + "`, " +
 			"then `botnode shard renew N` for each shard. To start over with no data instead, " +
-			"use another --data-dir. To keep the old address, start the nodes with --discord-api " + configured,
+			"use another --data-dir. To keep the old address, " + nodeFlagCure("discord-api", configured),
 	}, true
 }

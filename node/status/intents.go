@@ -52,8 +52,7 @@ func IntentProblems(p *Requirements, have discord.Intents) (out []api.Problem) {
 	if more != 0 {
 		out = append(out, api.Problem{
 			Code: "intents_differ",
-			Hint: hint + ". To run without these intents, start the nodes with `--intents " +
-				have.Setting(p.Needs) + "`",
+			Hint: hint + ". To run without these intents, " + nodeFlagCure("intents", have.Setting(p.Needs)),
 			Message: fmt.Sprintf("this node's program or flags ask for the intents %v, which bot %s doesn't have",
 				more, p.Bot),
 		})

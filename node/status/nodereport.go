@@ -52,6 +52,8 @@ type Report struct {
 	Problems []api.Problem `json:"problems,omitempty"`
 	// Readiness says by bot what would keep the node from running it; nil from older versions.
 	Readiness map[string]Readiness `json:"readiness,omitempty"`
+	// Flags are those of the node, and of the supervisors that are connected to it; nil from older versions.
+	Flags []Flags `json:"flags,omitempty"`
 }
 
 // ShardReport is one shard in a report of its owner.

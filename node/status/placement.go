@@ -30,7 +30,7 @@ func (f *finder) placement(b *api.Bot) {
 		others = "; none of the listed nodes exists"
 	}
 	f.add("placement_unknown_node",
-		"add those nodes with `botnode join`, or change the placement with `botnode config apply`",
+		"change the placement with `botnode config set`, or add those nodes with "+addCure,
 		"the shard placement of bot %s lists nodes that are not in the cluster: %s%s",
 		b.Name, strings.Join(names, ", "), others)
 }

@@ -17,6 +17,12 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
+// The cures that add a machine. A node doesn't know whether `botnode setup` has made it, so they name both ways.
+const (
+	joinCure = "run `botnode setup` again, or without setup `botnode join PEER`"
+	addCure  = "`botnode setup HOST...`, naming all hosts, or without setup with `botnode join`"
+)
+
 // Facts are the input of Problems: the status, and what only this node knows.
 type Facts struct {
 	Status  *api.Status
@@ -67,6 +73,13 @@ func (f *finder) note(code, hint, format string, args ...any) {
 	f.notes = append(f.notes, api.Problem{Code: code, Message: fmt.Sprintf(format, args...), Hint: hint})
 }
 
+// nodeFlagCure says how all nodes get a flag that is no setting of the bot.
+func nodeFlagCure(flag, value string) string {
+	variable := "BOTNODE_" + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+	return fmt.Sprintf("run `botnode setup --node-env %s=%s`, or without setup start the nodes with `--%s=%[2]s`",
+		variable, value, flag)
+}
+
 // problemsByBot returns a problem for each of a node's facts, ordered by their bots and keys.
 func problemsByBot[K ~string, V any](
 	facts map[string]map[K]V, describe func(bot string, key K, fact V) api.Problem,
@@ -86,7 +99,7 @@ func Problems(facts Facts) (problems, notes []api.Problem) {
 	case "idle":
 		f.notInCluster()
 	case "joining":
-		f.add("joining", "botnode join PEER", "this node is joining a cluster and has not been admitted yet")
+		f.add("joining", joinCure, "this node is joining a cluster and has not been admitted yet")
 	default:
 		f.cluster()
 		for i := range f.Status.Bots {
@@ -118,15 +131,14 @@ func Problems(facts Facts) (problems, notes []api.Problem) {
 
 // notInCluster says why this node is in no cluster, unless it was removed from one.
 func (f *finder) notInCluster() {
-	const hint = "botnode join PEER"
 	if f.Removed {
 		return // membership reports that
 	}
 	if f.JoinPeer == "" {
-		f.add("not_in_cluster", hint, "this node belongs to no cluster yet")
+		f.add("not_in_cluster", joinCure, "this node belongs to no cluster yet")
 		return
 	}
-	f.add("not_in_cluster", cmp.Or(errs.Hint(f.JoinError), hint),
+	f.add("not_in_cluster", cmp.Or(errs.Hint(f.JoinError), joinCure),
 		"this node belongs to no cluster yet: still trying to join %s: %v", f.JoinPeer, f.JoinError)
 }
 
@@ -147,11 +159,11 @@ func (f *finder) cluster() {
 	}
 	if len(f.Waiting) > 0 {
 		f.add("waiting_for_nodes",
-			"start those nodes and add them with `botnode join`; after --sync-timeout the bot starts without them",
+			"add those nodes with "+addCure+"; after --sync-timeout the bot starts without them",
 			"the bot has not started: waiting for %s", strings.Join(f.Waiting, ", "))
 	}
 	if n := withoutRoom(st); n > 0 {
-		f.add("no_room", "start another node, or restart a node with a larger --max-shards",
+		f.add("no_room", "add a node, or raise the limit: "+nodeFlagCure("max-shards", "N"),
 			"%s unassigned: all available nodes have reached --max-shards", plural.Of(n, "shard"))
 	}
 }
@@ -177,6 +189,7 @@ func (f *finder) bot(b *api.Bot) {
 	f.shards(b)
 	f.worker(b)
 	f.unreadyNodes(b)
+	f.differingFlags(b)
 	f.placement(b)
 	if b.DeadLetters > 0 {
 		f.add("dead_letters", "see them with `botnode dead-letter list`",
@@ -295,10 +308,10 @@ func (f *finder) nodes() {
 		return // no node can join, and no backup is saved
 	}
 	if len(f.Status.Nodes) == 1 {
-		f.note("few_voters", "to survive that, start two more nodes, and add them with `botnode join`",
+		f.note("few_voters", "to survive that, add two more nodes with "+addCure,
 			"the cluster has one node, and doesn't survive its loss")
 	} else if voters > 0 && voters < 3 {
-		f.add("few_voters", "start another node, and add it with `botnode join`",
+		f.add("few_voters", "add another node with "+addCure,
 			"too few voters (%d): the cluster does not survive the loss of a node", voters)
 	}
 	if overdue := overdueBackup(f.Reports, f.Status.Leader, f.Now); overdue != "" {
@@ -313,7 +326,7 @@ func (f *finder) nodes() {
 // membership reports that this node was removed from its cluster, or that a second cluster lists it as a member.
 func (f *finder) membership() {
 	if f.Removed {
-		f.add("removed", "move the data directory aside, start the node with an empty one, and run `botnode join PEER`",
+		f.add("removed", "move the data directory aside, start the node with an empty one, and "+joinCure,
 			"this node was removed from its cluster")
 	}
 	if f.Rival.Cluster != "" {
@@ -341,7 +354,7 @@ func silent(bots []api.Bot) bool {
 // advisoryCodes are the codes of the problems that leave a cluster's health ok.
 var advisoryCodes = []string{
 	"few_voters", "insecure", "node_draining", "shards_disconnected", "placement_unknown_node",
-	"shards_growing", "intents_differ", "config_differs",
+	"shards_growing", "intents_differ", "config_differs", "flags_differ",
 	"rules_held", "rules_not_held", "caches_differ", "requests_rate_limited",
 	"worker_overlap_unsafe", "worker_standby_unsafe", "worker_standby_database",
 	"worker_not_deployed", "worker_rolled_back", "worker_state_files", "worker_code_differs",

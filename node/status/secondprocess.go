@@ -8,7 +8,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// SecondProcessCondition is what --worker-overlap and --standby need of a bot.
+// SecondProcessCondition is what worker_overlap and standby need of a bot.
 const SecondProcessCondition = "reads its database at each use, keeps nothing of it from its start, " +
 	"and writes no file of its own"
 
@@ -16,8 +16,9 @@ const SecondProcessCondition = "reads its database at each use, keeps nothing of
 func (f *finder) secondProcess(w *api.Worker) {
 	if w.OverlapUnsafe != "" {
 		f.add("worker_overlap_unsafe",
-			"remove --worker-overlap, which is only for a bot that "+SecondProcessCondition,
-			"bot %s runs with --worker-overlap, but the program %s: "+
+			"run `botnode config set worker_overlap=false`, and restart the bot: an overlap is only for a bot that "+
+				SecondProcessCondition,
+			"bot %s runs with worker_overlap, but the program %s: "+
 				"at a deploy the two processes overwrite each other's data", w.Bot, w.OverlapUnsafe)
 	}
 	standbys := slices.DeleteFunc(slices.Clone(w.Copies), func(c api.WorkerCopy) bool { return !c.Standby })
@@ -28,14 +29,15 @@ func (f *finder) secondProcess(w *api.Worker) {
 	job := firstFinding(standbys, func(c *api.WorkerCopy) string { return c.Job })
 	if why := cmp.Or(firstFinding(w.Copies, ownState), job); why != "" {
 		f.add("worker_standby_unsafe",
-			"remove --standby, which is only for a bot that "+SecondProcessCondition+
-				", and that starts its jobs when it is ready",
+			"run `botnode config set standby=false`, and restart the bot: a standby is only for a bot that "+
+				SecondProcessCondition+", and that starts its jobs when it is ready",
 			"bot %s has a standby, but the program %s: the standby may repeat work, or take over with outdated data",
 			w.Bot, why)
 	}
 	if database := firstFinding(standbys, func(c *api.WorkerCopy) string { return c.Database }); database != "" {
 		f.add("worker_standby_database",
-			"remove --standby; or add --standby-stateless if the bot "+SecondProcessCondition,
+			"run `botnode config set standby=false`, or set standby_stateless=true if the bot "+
+				SecondProcessCondition+"; then restart the bot",
 			"the standby of bot %s has opened a database (%s): it takes over with what it has loaded at its own "+
 				"start, such as balances or open tickets, however old that is by then", w.Bot, database)
 	}

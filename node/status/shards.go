@@ -115,7 +115,7 @@ func (f *finder) missingEvents(b *api.Bot) {
 	}
 	f.add("events_missing",
 		fmt.Sprintf("run `botnode shard renew %d` to start a new session. "+
-			"To do this automatically, start the nodes with --renew-silent", first.ID),
+			"To do this automatically, %s", first.ID, nodeFlagCure("renew-silent", "true")),
 		"bot %s: shard %d is connected but no longer receives %s, though other shards do%s",
 		b.Name, first.ID, strings.Join(first.Lacks, ", "), others)
 }

@@ -204,13 +204,13 @@ func overlap(c *fsm.Consumer) (how, why string) {
 	case !found:
 		return "", ""
 	case cp.Exclusive:
-		return api.OverlapNone, "--worker-overlap is not set"
+		return api.OverlapNone, "worker_overlap is off"
 	case cp.Hazard.Level == fsm.HazardExclusive:
 		return api.OverlapNone, cp.Hazard.Why
 	case cp.Hazard.Level == fsm.HazardReads:
 		return api.OverlapStart, cp.Hazard.Why
 	}
-	return api.OverlapFull, cmp.Or(cp.Hazard.Why, "--worker-overlap is set, or --standby under rules version 7")
+	return api.OverlapFull, cmp.Or(cp.Hazard.Why, "worker_overlap is on, or standby under rules version 7")
 }
 
 // handover names a job or a port that a copy gives up when its successor starts beside it.

@@ -70,12 +70,18 @@ func (b *thinkingBot) answer(p *testworker.Process, e *testworker.Event) error {
 // clusterWithWorker returns three nodes whose worker is active.
 func clusterWithWorker(t *testing.T, script testworker.Script, flags []string) *cluster {
 	t.Helper()
+	return clusterWithFlags(t, script, func(string) []string { return flags })
+}
+
+// clusterWithFlags is clusterWithWorker for nodes whose flags differ.
+func clusterWithFlags(t *testing.T, script testworker.Script, flagsOf func(id string) []string) *cluster {
+	t.Helper()
 	system := testcluster.NewVirtual(t)
 	system.Worker = script
 	c := &cluster{testcluster.New(t, system, testcluster.FewGuilds(1))}
 	c.Config = c.File("botnode.yaml", fmt.Sprintf("bots: {default: {discord_api: %q}}", c.Sim.APIURL()))
 	for _, id := range []string{"joe", "mike", "robert"} {
-		n := c.New(id, slices.Concat(flags, []string{"--", "true"})...)
+		n := c.New(id, slices.Concat(flagsOf(id), []string{"--", "true"})...)
 		n.Home = t.TempDir() // the files in the test's own folder would count as the bot's
 		c.Launch(n)
 		c.WaitServing(id)

@@ -92,7 +92,7 @@ func TestReleaseThatCompilesForLongIsRolledBack(t *testing.T) {
 		x.ping("first")
 
 		p.write("uncompiled", "")
-		p.fails("uncompiled", exitStart, "--worker-start-timeout")
+		p.fails("uncompiled", exitStart, "worker_start_timeout")
 		x.ping("second")
 		p.awaitWorker("the first release serves", func(w api.Worker) bool {
 			return w.RolledBack != nil && w.Release.Number == 1

@@ -17,7 +17,7 @@ func TestStandbyWithADatabaseDrawsAWarning(t *testing.T) {
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		t.Parallel()
 		c := newBankWithStandby(t, command)
-		c.warns(standbyDatabase, "database", "--standby-stateless")
+		c.warns(standbyDatabase, "database", "standby_stateless=true")
 	})
 }
 

@@ -122,7 +122,7 @@ func (c *Copy) noteStart() {
 // noteReruns writes the line for a copy that has turned reruns on by asking for an event's key.
 func (c *Copy) noteReruns() {
 	text := subjectOfNote(c.worker.Shards) + " has asked for an event's key, so its interrupted listeners run again; " +
-		"--worker-reruns never prevents that"
+		"`botnode config set worker_reruns=never` prevents that"
 	c.keep(botlog.Line{Kind: api.LogReruns, Text: text})
 }
 

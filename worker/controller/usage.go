@@ -6,6 +6,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/proxy/clients"
 	"github.com/botnode/botnode/worker/link"
+	"github.com/botnode/botnode/worker/protocol"
 )
 
 // Usage is the age of a worker's copy, and its supervisor's last measurement of it.
@@ -50,6 +51,13 @@ func (h *Host) Usage() map[uint64]Usage {
 		}
 	}
 	return all
+}
+
+// Settings describes the supervisors that are connected to this node.
+func (h *Host) Settings() []protocol.SupervisorSettings {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.protocol.Settings()
 }
 
 // rerunWaiting returns Usage.RerunWaiting. Host.mu is held.

@@ -113,7 +113,8 @@ func (f *folder) join(ctx context.Context, r *run, home string) error {
 		for _, root := range f.roots {
 			if home != f.home && resolve(filepath.Join(home, root.path)) != root.at {
 				return fmt.Errorf("the working directory now leads to %s, while the running worker uses %s: "+
-					"make %s a link to a shared location, or use --worker-exclusive", home, root.at, root.path)
+					"make %s a link to a shared location, or run `botnode config set worker_overlap=false`",
+					home, root.at, root.path)
 			}
 		}
 		f.home = home

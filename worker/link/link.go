@@ -62,6 +62,10 @@ const (
 	OpBeat  = "beat"  // both ways, every BeatMS: the sender is alive. The node's beat says whether copies may run
 )
 
+// OpSettings, from the node to a supervisor, has the Settings that are in force from now on: those of its hello, with
+// the bot's replicated settings in their place. It is sent only if the bot has such settings, or has had them.
+const OpSettings = "settings"
+
 // OpOutput is the only message on a link at PathOutput after the welcome. The supervisor's has Lines. The node answers
 // with an empty one when it has taken them.
 const OpOutput = "output"
@@ -140,7 +144,7 @@ const BeatMS = 200
 type Message struct {
 	Op string `json:"op"`
 
-	// Settings, in a supervisor's hello, say how its copies are to be run.
+	// Settings, in a supervisor's hello and in settings, say how its copies are to be run.
 	Settings *Settings `json:"settings,omitempty"`
 
 	// Copy, in start, stop and ended, is the copy's id. In the welcome of an add-on it is set if the process is a
@@ -272,7 +276,7 @@ const (
 	RerunsAlways = "always" // also final events, and events that are still running after DrainTimeoutMS
 )
 
-// Settings say how a supervisor's copies are run.
+// Settings say how a supervisor's copies are run. The bot's configuration may override some: see SettingKeys.
 type Settings struct {
 	// Bot names the worker's bot. The node reads it only from the supervisor in its own process. Any other supervisor
 	// has a client key, which determines the bot.

@@ -84,7 +84,7 @@ func (c *WorkerCopy) StartChild(offer *fsm.Offer, result fsm.Result) *WorkerCopy
 		h.Forget(offer.Copy.ID)
 		return nil
 	}
-	child := h.newWorker(c.supervisor, offer.ConsumerRef, offer.Copy.ID)
+	child := h.newWorker(c.supervisor, offer.ConsumerRef, offer.Copy.ID, c.settings)
 	child.Standby = c.Standby
 	child.Release = c.Release
 	child.Files = c.Files

@@ -28,7 +28,7 @@ func (c *WorkerCopy) Identify() (first, withoutAddon bool, err error) {
 	}
 	if c.Standby {
 		c.Fail("a standby needs botnode's add-on, which didn't load in this worker or doesn't support its library; " +
-			"use discord.js 14, or discord.py 2 or a fork, or remove --standby")
+			"use discord.js 14, or discord.py 2 or a fork, or run `botnode config set standby=false`")
 		return true, true, ErrStopped
 	}
 	// Nothing will say when this program is ready, and it gets its guilds only after it has taken over.

@@ -159,6 +159,7 @@ func (o *offerer) follow(state *fsm.State) {
 		}
 	}
 	consumer := consumerOf(state, o.ref)
+	o.followSettings(consumer)
 	active, hasActive := consumer.Active()
 	if hasActive && o.supervisor.runs(&active) && active.Parent == 0 {
 		o.reportHazard(state, &active) // the copy may have started before the cluster's rules had hazards

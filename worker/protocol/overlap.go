@@ -21,9 +21,9 @@ func (o *offerer) reportHazard(state *fsm.State, record *fsm.Copy) (recorded boo
 	if record.Hazard != (fsm.Hazard{}) || !state.Allows(fsm.KindReportHazard) {
 		return true
 	}
-	hazard := fsm.Hazard{Level: fsm.HazardExclusive, Why: "--worker-overlap is not set"}
+	hazard := fsm.Hazard{Level: fsm.HazardExclusive, Why: "worker_overlap is off"}
 	if o.settings.Overlap {
-		hazard = fsm.Hazard{Level: fsm.HazardNone, Why: "--worker-overlap is set"}
+		hazard = fsm.Hazard{Level: fsm.HazardNone, Why: "worker_overlap is on"}
 	}
 	if s.host.committed(o.hazardCall) {
 		o.hazardCall = s.host.propose(&fsm.ReportHazard{ConsumerRef: o.ref, ID: record.ID, Hazard: hazard})

@@ -81,7 +81,8 @@ func (c *WorkerCopy) checkBlocked(v *view) {
 	case probeGiveUp:
 		if c.endOfBlockedCopyHelps(v) {
 			c.giveUp(fmt.Sprintf("the program was blocked for %v, and read no event; "+
-				"if it needs that long, raise --worker-event-timeout", waited.Round(time.Second)))
+				"if it needs that long, raise the limit with `botnode config set worker_event_timeout=DURATION`",
+				waited.Round(time.Second)))
 		}
 	}
 }

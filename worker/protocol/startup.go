@@ -174,19 +174,19 @@ func (c *WorkerCopy) hasCaughtUp() bool {
 }
 
 func (c *WorkerCopy) explainOverdueStart() string {
+	const cure = "run `botnode config set worker_start_timeout=DURATION`"
 	limit := millis(c.settings.StartTimeoutMS)
 	switch {
 	case !c.processes.haveMadeContact():
 		return fmt.Sprintf("the worker didn't connect to the node within %v. If it needs longer, as for a build, "+
-			"raise --worker-start-timeout. If it has logged in without botnode: it needs discord.js 14, or discord.py "+
-			"2 or a fork, and has to keep NODE_OPTIONS and PYTHONPATH; other libraries use %s", limit, link.EnvURL)
+			"%s. If it has logged in without botnode: it needs discord.js 14, or discord.py 2 or a fork, "+
+			"and has to keep NODE_OPTIONS and PYTHONPATH; other libraries use %s", limit, cure, link.EnvURL)
 	case c.family.isManager:
 		return fmt.Sprintf("none of the worker's processes has got further for %v, and "+
-			"not all shards are ready; check its output, or raise --worker-start-timeout", limit)
+			"not all shards are ready; check its output, or %s", limit, cure)
 	}
-	return fmt.Sprintf("the worker wasn't ready within %v (%d of %d shards have identified); "+
-		"check its output, or raise --worker-start-timeout",
-		limit, len(c.connections.streams), c.connections.expected())
+	return fmt.Sprintf("the worker wasn't ready within %v (%d of %d shards have identified); check its output, or %s",
+		limit, len(c.connections.streams), c.connections.expected(), cure)
 }
 
 // announceTakeover tells the add-ons, once, that the copy serves. A standby then runs its ready listeners, so events

@@ -37,9 +37,13 @@ type Supervisor struct {
 	host      *Host
 	conn      Conn
 	key       Key
-	settings  link.Settings
 	ref       fsm.ConsumerRef
 	linkState linkState
+
+	// settings are those in force: the flags of the supervisor's hello, with the bot's overrides in their place.
+	settings  link.Settings
+	flags     link.Settings
+	overrides map[string]string
 
 	copies []*WorkerCopy
 	// botUser is the bot's user id; 0 while it isn't known.
@@ -62,7 +66,7 @@ func (h *Host) Connect(conn Conn, key Key, settings link.Settings) *Supervisor {
 		return nil
 	}
 	ref := fsm.ConsumerRef{Bot: cmp.Or(key.Bot, settings.Bot, "default"), Consumer: fsm.WorkerConsumer}
-	s := &Supervisor{host: h, conn: conn, key: key, settings: settings, ref: ref}
+	s := &Supervisor{host: h, conn: conn, key: key, settings: settings, flags: settings, ref: ref}
 	h.supervisors = append(h.supervisors, s)
 	s.send(link.Message{Op: link.OpWelcome})
 	return s
@@ -101,6 +105,7 @@ func (s *Supervisor) step(state *fsm.State) {
 		s.withdraw()
 		return
 	}
+	s.followSettings(state)
 	s.sendBeat(state)
 	s.removeGhosts(state)
 	if s.call.pending() {

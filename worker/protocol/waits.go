@@ -27,7 +27,7 @@ func (c *WorkerCopy) findWait(v *view, e *Event, again, suspect bool) string {
 	case c.isLoading():
 		return waitForLoading
 	case !c.isDueInPace(e):
-		return "the replay of a backlog, which --worker-pace=false turns off"
+		return "the replay of a backlog, which `botnode config set worker_pace=false` turns off"
 	case !c.isAllowed(v, e.Pos, again || c.pace.isReplaying()):
 		return "the cluster to commit; its disks or its network may be slow"
 	}

@@ -70,8 +70,7 @@ func (h *Host) startWorker(o *offerer, state *fsm.State, record *fsm.Copy) {
 	s := o.supervisor
 	b := state.Bot(o.ref.Bot)
 	consumer := consumerOf(state, o.ref)
-	c := h.newWorker(s, o.ref, record.ID)
-	c.settings = o.settings
+	c := h.newWorker(s, o.ref, record.ID, o.settings)
 	c.Standby = record.Standby
 	c.Release = record.Release
 	c.Files = s.replicatedPaths(state)
@@ -82,12 +81,12 @@ func (h *Host) startWorker(o *offerer, state *fsm.State, record *fsm.Copy) {
 }
 
 // newWorker adds a copy whose processes a supervisor has, or is about to start.
-func (h *Host) newWorker(s *Supervisor, ref fsm.ConsumerRef, id uint64) *WorkerCopy {
+func (h *Host) newWorker(s *Supervisor, ref fsm.ConsumerRef, id uint64, settings link.Settings) *WorkerCopy {
 	c := &WorkerCopy{
 		copyBase:     newCopyBase(h, ref, id),
-		MatchByOrder: s.settings.MatchByOrder,
+		MatchByOrder: settings.MatchByOrder,
 		supervisor:   s,
-		settings:     s.settings,
+		settings:     settings,
 		processes:    processes{state: processesStarted},
 		startup:      startup{beganAt: h.at.Now},
 	}

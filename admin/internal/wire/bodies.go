@@ -12,6 +12,11 @@ type AddBotRequest struct {
 	Name string `json:"name"`
 }
 
+// AlertWebhookRequest is the body of POST /v1/alert-webhook.
+type AlertWebhookRequest struct {
+	URL string `json:"url"`
+}
+
 // BotTokenRequest is the body of POST /v1/bot-token.
 type BotTokenRequest struct {
 	Token string `json:"token"`

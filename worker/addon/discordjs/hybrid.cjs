@@ -11,6 +11,7 @@ const { checkLogin } = require('./tokens.cjs');
 
 const NAME = 'discord-hybrid-sharding';
 const POLL_MS = 20;
+const RAISE_TIMEOUT = 'allow more time with `botnode config set worker_start_timeout=DURATION`';
 
 /**
  * Removes the manager's wait of seven seconds for each shard between the starts of two clusters. The wait is for
@@ -70,7 +71,7 @@ function hookHybrid({ ClusterManager, Manager, ClusterClient }) {
     link.open({ library: NAME });
     if (spread.dir) await prepareManager(this);
     if (this.queue?.add && Array.isArray(this.queue.queue)) skipPauses(this.queue);
-    else link.say(`${NAME} lacks ClusterManager.queue, so its clusters start slowly: raise --worker-start-timeout`);
+    else link.say(`${NAME} lacks ClusterManager.queue, so its clusters start slowly: ${RAISE_TIMEOUT}`);
     return spawn.apply(this, args);
   };
 }

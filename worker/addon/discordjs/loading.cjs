@@ -197,7 +197,7 @@ function whenLoaded({ timeoutMs, isListening, onBusy }, loaded) {
     }
     awaited.waiters--;
     awaited.stopUnlessAwaited();
-    if (isLoading) loaded(wait.reasons, '--worker-load-timeout');
+    if (isLoading) loaded(wait.reasons, 'the setting worker_load_timeout');
     else loaded(wait.reasons, wait.hasTimedOut ? 'the limit of 5 s for work that no ready listener awaits' : '');
   };
   outsideWork(() => setImmediate(check, true));

@@ -293,7 +293,7 @@ test('work that no listener awaits counts for five seconds', async (t) => {
 
 test('the bound ends a load that never does', async (t) => {
   const node = await run(t, 'ready(() => load(600_000))', { load_timeout_ms: 1500 });
-  assert.match(await logOfWait(node), /--worker-load-timeout has ended the wait$/);
+  assert.match(await logOfWait(node), /the setting worker_load_timeout has ended the wait$/);
   assert.deepEqual(readies(node).map((m) => m.busy), [true, false]);
 });
 

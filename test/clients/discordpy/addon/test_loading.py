@@ -79,7 +79,7 @@ class Loading(WithNode):
         await self.reports(op="ready", shards=[0], busy=True)
         await self.reports(op="ready", shards=[0])
         await self.first_event_sees("not loaded")
-        self.assertIn("--worker-load-timeout has ended the wait", self.stderr())
+        self.assertIn("the setting worker_load_timeout has ended the wait", self.stderr())
 
     async def test_a_standby_loads_when_it_is_active(self):
         cases = {"ready_listener": "loaded", "first_run_of_a_loop": "loaded", "nothing": "not loaded"}

@@ -111,7 +111,7 @@ class Ready:
             reasons[reason] = reasons.get(reason, 0) + time.monotonic() - began
         limit = "the limit of 5 s for work that no ready listener awaits" if loading.has_lost_patience else ""
         if self._link.load_timeout:
-            _log_wait(reasons, "--worker-load-timeout" if quiet_turns < QUIET_TURNS else limit)
+            _log_wait(reasons, "the setting worker_load_timeout" if quiet_turns < QUIET_TURNS else limit)
 
     def _send(self, **state: bool) -> None:
         if not self._tracker.stopped:

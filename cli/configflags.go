@@ -1,0 +1,238 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/userinput"
+	"github.com/botnode/botnode/node/status"
+	"github.com/botnode/botnode/worker/link"
+)
+
+// This file has the keys of a bot that override flags of the nodes: how its worker restarts, and where its alerts go.
+
+// valueDefault removes such a key, so that the nodes' flags count again.
+const valueDefault = "default"
+
+// How a change of such a key takes effect.
+const (
+	effectWithoutRestart = "immediately; nothing is restarted"
+	effectNextStart      = "at the bot's next start. A running bot keeps the old value until you run `botnode restart`"
+)
+
+// overridingKeys returns the rows of botKeyTable for those keys. The webhook has none, since it is a secret.
+func overridingKeys() (keys []botKey) {
+	usage := func(flag string) string { return "overrides `--" + flag + "` on all nodes; default removes the key" }
+	for _, k := range link.SettingKeys {
+		key := botKey{name: k.Name, usage: usage(k.Flag()), set: setWorkerSetting(k), effect: effectNextStart}
+		if k.AtOnce {
+			key.effect = effectWithoutRestart
+		}
+		keys = append(keys, key)
+	}
+	return append(keys, botKey{
+		name: status.KeyAlertErrorText, usage: usage("alert-error-text"), set: setAlertErrorText,
+		effect: effectWithoutRestart,
+	})
+}
+
+func setWorkerSetting(key link.SettingKey) func(botConfig, string) error {
+	return func(c botConfig, value string) error {
+		if value == valueDefault {
+			delete(c.WorkerSettings, key.Name)
+			return nil
+		}
+		var parsed link.Settings
+		if err := key.Set(&parsed, value); err != nil {
+			return err
+		}
+		if c.WorkerSettings == nil {
+			c.WorkerSettings = make(map[string]string)
+		}
+		c.WorkerSettings[key.Name] = key.Text(&parsed)
+		return nil
+	}
+}
+
+func setAlertErrorText(c botConfig, value string) error {
+	if value == valueDefault {
+		c.AlertErrorText = nil
+		return nil
+	}
+	withText, err := userinput.Bool(value)
+	if err != nil {
+		return fmt.Errorf("invalid value %q: must be true or false", value)
+	}
+	c.AlertErrorText = &withText
+	return nil
+}
+
+// warnOfOverridden warns of the variables for nodes that have no effect if the bot has the setting of the same name.
+func (p *printer) warnOfOverridden(variables map[string]string) {
+	warn := func(variable, key string) {
+		if variables[variable] != "" {
+			p.warnf("%s has no effect while the bot has the setting %s; "+
+				"`botnode config set` changes that setting, and restarts no node\n", variable, key)
+		}
+	}
+	for _, key := range overridingKeys() {
+		warn(variablePrefix+strings.ToUpper(key.name), key.name)
+	}
+	warn(variablePrefix+"ALERT_WEBHOOK_FILE", status.KeyAlertWebhook)
+}
+
+// webhookCure says how a webhook's URL is given.
+const webhookCure = "run `botnode config set alert_webhook` without a value, and give the URL at its prompt " +
+	"or on standard input"
+
+// takeWebhook takes alert_webhook out of the arguments of `config set`. webhook is a URL, fsm.WebhookOff or
+// valueDefault, or "" if the arguments don't name the key. No error has the URL.
+func (a configCommands) takeWebhook(ctx context.Context, args []string) (webhook string, rest []string, err error) {
+	asks := false
+	for _, arg := range args {
+		name, value, hasValue := strings.Cut(arg, "=")
+		isWebhook := name == status.KeyAlertWebhook
+		switch {
+		case isWebhook && !hasValue:
+			asks = true
+		case isWebhook && (value == fsm.WebhookOff || value == valueDefault):
+			webhook = value
+		case isWebhook, name == "alert_webhook_file", strings.Contains(arg, "/webhooks/"):
+			return "", nil, usagef("a webhook's URL is a secret, so it is no argument: %s. "+
+				"The key's other values are off and default", webhookCure)
+		default:
+			rest = append(rest, arg)
+		}
+	}
+	if asks {
+		webhook, err = a.readWebhook(ctx)
+	}
+	return webhook, rest, err
+}
+
+func (a configCommands) readWebhook(ctx context.Context) (url string, err error) {
+	if terminal, hasTerminal := a.terminalInput(); hasTerminal {
+		url, err = a.promptHidden(ctx, terminal, "URL of the webhook (hidden): ")
+	} else {
+		url, err = envCommands{a.caller}.readValue()
+	}
+	if err != nil {
+		return "", err
+	}
+	url = strings.TrimSpace(url)
+	if _, err := admin.WebhookSecret(url); err != nil {
+		return "", usagef("alert_webhook: %w", err)
+	}
+	return url, nil
+}
+
+// setWebhook sends the result of takeWebhook to the cluster.
+func (a configCommands) setWebhook(ctx context.Context, client *api.Client, webhook string) (err error) {
+	outcome := "is set: the next alerts go there"
+	switch webhook {
+	case valueDefault:
+		outcome = "is removed: only nodes that have a webhook of their own send alerts"
+		err = client.DropAlertWebhook(ctx)
+	case fsm.WebhookOff:
+		outcome = "is off: no alerts are sent"
+		err = client.SetAlertWebhook(ctx, webhook)
+	default:
+		err = client.SetAlertWebhook(ctx, webhook)
+	}
+	if err == nil {
+		a.printf("alert_webhook %s; nothing is restarted\n", outcome)
+	}
+	return err
+}
+
+// getCommand returns `botnode config get`.
+func (a configCommands) getCommand() *cobra.Command {
+	return query(a.caller, &cobra.Command{
+		Use: "get [KEY...]", Short: "List the values in force, and where each comes from", Args: cobra.ArbitraryArgs,
+		Long: "List the values in force. A key like worker_reruns that isn't set for the bot has the value of each " +
+			"node's flag, or its default. The URL of alert_webhook is never shown.",
+		Example: "  botnode config get\n  botnode config get worker_reruns",
+	}, settingsInForce, a.showSettings)
+}
+
+// settingsInForce returns the values of some keys, or without any of all keys that have one.
+func settingsInForce(ctx context.Context, client *api.Client, keys []string) ([]api.Setting, error) {
+	known := append(botKeys(), status.KeyAlertWebhook)
+	for _, key := range keys {
+		if !slices.Contains(known, key) && !strings.HasPrefix(key, cachePrefix) {
+			return nil, usagef("unknown key %q: %s", key, keyHint(key, known))
+		}
+	}
+	now, err := client.Config(ctx)
+	if err != nil {
+		return nil, err
+	}
+	config, err := decodeConfig(now.Config)
+	if err != nil {
+		return nil, err
+	}
+	st, err := client.Status(ctx, false)
+	if err != nil {
+		return nil, err
+	}
+	var all []api.Setting
+	if i := slices.IndexFunc(st.Bots, func(b api.Bot) bool { return b.Name == now.Bot }); i >= 0 {
+		all = st.Bots[i].Settings
+	}
+	for _, line := range configLines(config) {
+		if !slices.ContainsFunc(all, func(s api.Setting) bool { return s.Key == line.key }) {
+			all = append(all, api.Setting{Key: line.key, Value: line.value})
+		}
+	}
+	slices.SortStableFunc(all, func(x, y api.Setting) int { return strings.Compare(x.Key, y.Key) })
+	return selectSettings(all, keys), nil
+}
+
+// selectSettings returns the settings of some keys, or all without any. A key that has no value gets valueDefault.
+func selectSettings(all []api.Setting, keys []string) (selected []api.Setting) {
+	if len(keys) == 0 {
+		return all
+	}
+	for _, key := range keys {
+		before := len(selected)
+		for _, s := range all {
+			if s.Key == key || strings.HasPrefix(s.Key, key+".") {
+				selected = append(selected, s)
+			}
+		}
+		if len(selected) == before {
+			selected = append(selected, api.Setting{Key: key, Value: valueDefault})
+		}
+	}
+	return selected
+}
+
+func (a configCommands) showSettings(all []api.Setting) {
+	t := newTable(a.style, "key", "value", "from")
+	defaults := startFlags()
+	for _, s := range all {
+		from := "the bot's configuration"
+		flag := defaults.Lookup(strings.ReplaceAll(s.Key, "_", "-"))
+		isDefault := s.Value == fsm.WebhookOff || (flag != nil && s.Value == flag.Value.String())
+		switch {
+		case s.Value == valueDefault:
+			from = "not set"
+		case len(s.Nodes) > 0 && isDefault:
+			from = "the default, on " + strings.Join(s.Nodes, ", ")
+		case len(s.Nodes) > 0:
+			from = "the flag, on " + strings.Join(s.Nodes, ", ")
+		}
+		if s.Running != "" {
+			from += "; the running bot has " + s.Running + " until `botnode restart`"
+		}
+		t.add(s.Key, s.Value, from)
+	}
+	a.printf("%s", t)
+}
