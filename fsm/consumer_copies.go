@@ -148,11 +148,11 @@ func (c *Offer) admit(s *State, b *Bot) Result {
 }
 
 // parentOf returns the parent of the copy that an offer names, if that copy is a child.
-func (b *Bot) parentOf(c *Offer) (parent Copy, isChild bool) {
+func (w *Worker) parentOf(c *Offer) (parent Copy, isChild bool) {
 	if c.Shards.IsZero() || c.Parent == 0 {
 		return Copy{}, false
 	}
-	return b.mainConsumer().Copy(c.Parent)
+	return w.mainConsumer().Copy(c.Parent)
 }
 
 // BeginCopy records that a copy has sent IDENTIFY. The result's Version is the journal position as of which the copy

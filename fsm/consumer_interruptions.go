@@ -60,17 +60,17 @@ func NewAwaitedAnswer(pos uint64, at int64, token string) AwaitedAnswer {
 
 // AwaitsFirstAnswerElsewhere reports whether a copy at another node than self may still give a first answer to the
 // interaction at a position.
-func (b *Bot) AwaitsFirstAnswerElsewhere(pos uint64, self NodeRef) bool {
+func (w *Worker) AwaitsFirstAnswerElsewhere(pos uint64, self NodeRef) bool {
 	isAwaited := func(in AwaitedAnswer) bool { return in.Pos == pos && in.MayNeedDeferral }
-	return b.AnyWorkerCopy(func(cp *Copy) bool {
+	return w.AnyWorkerCopy(func(cp *Copy) bool {
 		return cp.Node != self && slices.ContainsFunc(cp.Awaited().Interactions, isAwaited)
 	})
 }
 
 // ActiveCopyOwesAnswer reports whether the user of the interaction at a position waits for an active copy's answer.
-func (b *Bot) ActiveCopyOwesAnswer(pos uint64) bool {
+func (w *Worker) ActiveCopyOwesAnswer(pos uint64) bool {
 	isAwaited := func(in AwaitedAnswer) bool { return in.Pos == pos }
-	return b.AnyWorkerCopy(func(cp *Copy) bool {
+	return w.AnyWorkerCopy(func(cp *Copy) bool {
 		return cp.State == CopyActive && slices.ContainsFunc(cp.Awaited().Interactions, isAwaited)
 	})
 }

@@ -409,25 +409,25 @@ func (b *Bot) dropCopies(gone func(NodeRef) bool, why string) {
 
 // explainCrash records why a copy has crashed. The main consumer has the last crash of all parts too, so a late
 // explanation doesn't replace another part's crash there.
-func (b *Bot) explainCrash(c *Consumer, cp *Copy, why string) {
+func (w *Worker) explainCrash(c *Consumer, cp *Copy, why string) {
 	earlier := c.Why
 	c.Why = c.placeOf(cp) + ": " + why
-	if main := b.mainConsumer(); c.IsPart() && (cp.isRunning() || main.Why == earlier) {
+	if main := w.mainConsumer(); c.IsPart() && (cp.isRunning() || main.Why == earlier) {
 		main.Why = c.Why
 	}
 }
 
 // recordCrash records that a copy ends unplanned. If the copy was starting as a new version, the restart is called off:
 // the other copies get that version, so that they are no longer old.
-func (b *Bot) recordCrash(c *Consumer, cp *Copy, why string) {
+func (w *Worker) recordCrash(c *Consumer, cp *Copy, why string) {
 	cp.Crashed = true
 	c.Crashes++
-	b.explainCrash(c, cp, why)
+	w.explainCrash(c, cp, why)
 	if cp.Standby || cp.State >= CopyActive {
 		return
 	}
 	c.Failed = max(c.Failed, cp.Version)
-	if main := b.mainConsumer(); c.IsSupervised() && c.Started < cp.Version {
+	if main := w.mainConsumer(); c.IsSupervised() && c.Started < cp.Version {
 		main.Failed = max(main.Failed, c.Turn.Version)
 	}
 	for i := range c.Copies {

@@ -63,9 +63,9 @@ func (s *Stop) numbers() []*uint64 {
 func (c *Consumer) dropsEvents() bool { return c.Stop.InForce && c.Stop.DropsEvents }
 
 // dropUpTo gives up the events up to a position, as the operator has asked. That counts as no loss.
-func (b *Bot) dropUpTo(pos uint64) {
-	b.finishUpTo(pos)
-	b.mainConsumer().Stop.DroppedTo = pos
+func (w *Worker) dropUpTo(pos uint64) {
+	w.finishUpTo(pos)
+	w.mainConsumer().Stop.DroppedTo = pos
 }
 
 var stopChanged = Result{Code: Conflict, Msg: "somebody else has just stopped or resumed the bot; see `botnode status`"}

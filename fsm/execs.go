@@ -29,28 +29,28 @@ const (
 )
 
 // Execs returns the bot's execs, the oldest first.
-func (b *Bot) Execs() []Exec { return slices.Clone(b.execs) }
+func (w *Worker) Execs() []Exec { return slices.Clone(w.execs) }
 
 // Exec returns an exec by its id, if it is at the given node.
-func (b *Bot) Exec(id uint64, node NodeRef) (Exec, bool) {
-	return b.findExec(func(e Exec) bool { return e.ID == id && e.Node == node })
+func (w *Worker) Exec(id uint64, node NodeRef) (Exec, bool) {
+	return w.findExec(func(e Exec) bool { return e.ID == id && e.Node == node })
 }
 
 // LoneExec returns the exec for which the worker is stopped.
-func (b *Bot) LoneExec() (Exec, bool) {
-	return b.findExec(func(e Exec) bool { return e.Mode != ExecBeside })
+func (w *Worker) LoneExec() (Exec, bool) {
+	return w.findExec(func(e Exec) bool { return e.Mode != ExecBeside })
 }
 
-func (b *Bot) findExec(match func(Exec) bool) (Exec, bool) {
-	if i := slices.IndexFunc(b.execs, match); i >= 0 {
-		return b.execs[i], true
+func (w *Worker) findExec(match func(Exec) bool) (Exec, bool) {
+	if i := slices.IndexFunc(w.execs, match); i >= 0 {
+		return w.execs[i], true
 	}
 	return Exec{}, false
 }
 
 // ExecWaits reports whether an exec has to wait for the end of the worker's copies.
-func (b *Bot) ExecWaits(e Exec) bool {
-	return e.Mode != ExecBeside && b.AnyWorkerCopy(hasBeenStarted)
+func (w *Worker) ExecWaits(e Exec) bool {
+	return e.Mode != ExecBeside && w.AnyWorkerCopy(hasBeenStarted)
 }
 
 // WhyExecEnds says why an exec's node has to end it now, or returns "". An exec beside the worker gives way to all that
@@ -75,30 +75,30 @@ func (s *State) WhyExecEnds(b *Bot, e Exec) string {
 }
 
 // filesChangeWaits reports whether a put or a change of the paths waits until nothing uses the files.
-func (b *Bot) filesChangeWaits() bool {
-	_, blocked := b.PathsBlocked()
-	pathsWait := b.Files.PathsWait() && blocked == ""
-	return pathsWait || b.Files.Put.Len() > 0
+func (w *Worker) filesChangeWaits() bool {
+	_, blocked := w.PathsBlocked()
+	pathsWait := w.Files.PathsWait() && blocked == ""
+	return pathsWait || w.Files.Put.Len() > 0
 }
 
 // ExecNode returns the node at which a new exec has to run, because the worker's files are there. Its result says why
 // no exec can start now.
-func (b *Bot) ExecNode(mode ExecMode) (NodeRef, Result) {
-	if why := b.whyNoExec(mode); why != "" {
+func (w *Worker) ExecNode(mode ExecMode) (NodeRef, Result) {
+	if why := w.whyNoExec(mode); why != "" {
 		return NodeRef{}, refused(why)
 	}
-	worker, _ := b.Consumer(WorkerConsumer)
-	n := b.idleExecNode(&worker)
-	if len(b.execs) > 0 {
-		n, _ = b.WorkerNode(b.execs[0].Node)
+	worker, _ := w.Consumer(WorkerConsumer)
+	n := w.idleExecNode(&worker)
+	if len(w.execs) > 0 {
+		n, _ = w.WorkerNode(w.execs[0].Node)
 	}
 	isActive := func(cp *Copy) bool { return cp.State == CopyActive }
-	if cp := cmp.Or(b.findWorkerCopy(isActive), b.findWorkerCopy(hasBeenStarted)); cp != nil {
-		n = b.nodeOf(cp)
+	if cp := cmp.Or(w.findWorkerCopy(isActive), w.findWorkerCopy(hasBeenStarted)); cp != nil {
+		n = w.nodeOf(cp)
 		if n.Node.None() {
 			return NodeRef{}, refused("the bot runs under `botnode run` on " + cp.Where + "; run the command there")
 		}
-		if mode == ExecBeside && cp.Release != b.Releases.Current {
+		if mode == ExecBeside && cp.Release != w.Releases.Current {
 			return NodeRef{}, refused("the bot is changing to another release; try again when that serves")
 		}
 	}
@@ -108,25 +108,25 @@ func (b *Bot) ExecNode(mode ExecMode) (NodeRef, Result) {
 	if !n.AcceptsDeploys {
 		return NodeRef{}, refused("node " + n.Node.ID + " has the bot's files, and lacks --accept-deploys")
 	}
-	if _, why := n.obstacleFor(b.Releases.Current); why != "" {
+	if _, why := n.obstacleFor(w.Releases.Current); why != "" {
 		return NodeRef{}, refused("node " + n.Node.ID + " has the bot's files, but " + why)
 	}
 	return n.Node, Result{}
 }
 
 // whyNoExec says why a new exec has to wait for something else, or returns "".
-func (b *Bot) whyNoExec(mode ExecMode) string {
-	_, hasLone := b.LoneExec()
+func (w *Worker) whyNoExec(mode ExecMode) string {
+	_, hasLone := w.LoneExec()
 	switch {
-	case b.Releases.awaitsMigration():
+	case w.Releases.awaitsMigration():
 		return "a deploy's migration is due; try again when the deploy is over"
 	case hasLone:
 		return "the bot is stopped for another `botnode exec`; try again when that has ended"
-	case mode == ExecAlone && len(b.execs) > 0:
+	case mode == ExecAlone && len(w.execs) > 0:
 		return "another `botnode exec` is running, so this one wouldn't be alone; try again when that has ended"
-	case len(b.execs) >= MaxExecs:
+	case len(w.execs) >= MaxExecs:
 		return "16 commands are running already; end one of them"
-	case b.filesChangeWaits():
+	case w.filesChangeWaits():
 		return "the replicated files or their paths are being changed; try again in a moment"
 	}
 	return ""
@@ -135,23 +135,23 @@ func (b *Bot) whyNoExec(mode ExecMode) string {
 // idleExecNode returns the node for an exec while no copy has been started, or an empty record. It prefers a node with
 // an offer, since a silent node has none. Next it prefers that of the last supervisor, which also has the files that
 // aren't replicated.
-func (b *Bot) idleExecNode(worker *Consumer) (best WorkerNode) {
+func (w *Worker) idleExecNode(worker *Consumer) (best WorkerNode) {
 	bestRank := 0
-	for _, n := range b.WorkerNodes() {
-		filesObstacle, _ := b.Files.obstacle(&n)
-		codeObstacle, _ := n.obstacleFor(b.Releases.Current)
+	for _, n := range w.WorkerNodes() {
+		filesObstacle, _ := w.Files.obstacle(&n)
+		codeObstacle, _ := n.obstacleFor(w.Releases.Current)
 		rank := 1
 		switch {
 		case filesObstacle != NoObstacle || codeObstacle != NoObstacle:
 			continue
 		case n.Supervisor == worker.Supervisor:
 			rank = 4
-		case n.Node.ID == b.Files.Node:
+		case n.Node.ID == w.Files.Node:
 			rank = 3
 		case n.AcceptsDeploys:
 			rank = 2
 		}
-		hasOffer := b.AnyWorkerCopy(func(cp *Copy) bool { return cp.Node == n.Node })
+		hasOffer := w.AnyWorkerCopy(func(cp *Copy) bool { return cp.Node == n.Node })
 		if hasOffer {
 			rank += 4
 		}
@@ -196,20 +196,20 @@ func (x reconciler) settleExecs() (stops bool) {
 }
 
 // dropExecs removes the execs at node processes that are gone. The caller has to reconcile the worker afterwards.
-func (b *Bot) dropExecs(gone func(NodeRef) bool, why string) {
-	for _, e := range b.Execs() {
+func (w *Worker) dropExecs(gone func(NodeRef) bool, why string) {
+	for _, e := range w.Execs() {
 		if !gone(e.Node) {
 			continue
 		}
-		b.removeExec(e)
-		if e.Mode == ExecMigration && b.migrationHasBegun { // one that hasn't begun is given to another node
-			b.failMigration(e, "interrupted: "+why)
+		w.removeExec(e)
+		if e.Mode == ExecMigration && w.migrationHasBegun { // one that hasn't begun is given to another node
+			w.failMigration(e, "interrupted: "+why)
 		}
 	}
 }
 
-func (b *Bot) removeExec(e Exec) {
-	b.execs = slices.DeleteFunc(b.execs, func(other Exec) bool { return other == e })
+func (w *Worker) removeExec(e Exec) {
+	w.execs = slices.DeleteFunc(w.execs, func(other Exec) bool { return other == e })
 }
 
 // ExecRef names an exec in a command.

@@ -31,61 +31,61 @@ func (rs *Releases) awaitsMigration() bool {
 	return r != nil && r.Migration.IsDue()
 }
 
-func (b *Bot) isMigrating() bool {
-	e, _ := b.LoneExec()
+func (w *Worker) isMigrating() bool {
+	e, _ := w.LoneExec()
 	return e.Mode == ExecMigration
 }
 
 // assignMigration has a node run the migration of the current release.
-func (b *Bot) assignMigration(node NodeRef) {
-	r := b.Releases.find(b.Releases.Current)
+func (w *Worker) assignMigration(node NodeRef) {
+	r := w.Releases.find(w.Releases.Current)
 	r.Migration.Node = node.ID
-	b.execs = append(b.execs, Exec{ID: r.ID, Node: node, Release: r.Number, Mode: ExecMigration})
+	w.execs = append(w.execs, Exec{ID: r.ID, Node: node, Release: r.Number, Mode: ExecMigration})
 }
 
 // endMigration lets the deploy go on after a success, and undoes it otherwise. The exec has been removed.
-func (b *Bot) endMigration(e Exec, failure string) {
-	wasCancelled := e.Release != b.Releases.Current
-	if failure != "" || wasCancelled || !b.migrationHasBegun {
-		b.failMigration(e, cmp.Or(failure, "it didn't run"))
+func (w *Worker) endMigration(e Exec, failure string) {
+	wasCancelled := e.Release != w.Releases.Current
+	if failure != "" || wasCancelled || !w.migrationHasBegun {
+		w.failMigration(e, cmp.Or(failure, "it didn't run"))
 		return
 	}
-	b.Releases.find(e.Release).Migration.Command = ""
-	b.forgetFilesBeforeMigration()
+	w.Releases.find(e.Release).Migration.Command = ""
+	w.forgetFilesBeforeMigration()
 }
 
 // failMigration brings back the files as they were before a migration, and the release before it.
-func (b *Bot) failMigration(e Exec, why string) {
-	if f := &b.Files; b.migrationHasBegun && len(f.InForce) > 0 {
-		f.Set = b.filesBeforeMigration
+func (w *Worker) failMigration(e Exec, why string) {
+	if f := &w.Files; w.migrationHasBegun && len(f.InForce) > 0 {
+		f.Set = w.filesBeforeMigration
 		f.Unreplicated = ""
 		f.Claim = 0 // so the state refuses a late cut, and each node replaces the files on its disk
 		f.Rev++
-		b.uploads[ToFiles] = upload{}
+		w.uploads[ToFiles] = upload{}
 	}
-	b.forgetFilesBeforeMigration()
-	if e.Release == b.Releases.Current {
-		b.rollBack(ReleaseMigrationFailed, e.Node.ID+": "+why)
+	w.forgetFilesBeforeMigration()
+	if e.Release == w.Releases.Current {
+		w.rollBack(ReleaseMigrationFailed, e.Node.ID+": "+why)
 	}
 }
 
-func (b *Bot) forgetFilesBeforeMigration() {
-	b.migrationHasBegun = false
-	b.filesBeforeMigration = fileset.Set{}
+func (w *Worker) forgetFilesBeforeMigration() {
+	w.migrationHasBegun = false
+	w.filesBeforeMigration = fileset.Set{}
 }
 
 // abandonExecs ends all execs, and cancels each deploy whose migration is due. It is for a state that was saved, and
 // that can't know what has happened since: such a migration may have run.
-func (b *Bot) abandonExecs() {
+func (w *Worker) abandonExecs() {
 	const why = "the cluster was restored or recovered"
-	b.dropExecs(func(NodeRef) bool { return true }, why)
-	rs := &b.Releases
+	w.dropExecs(func(NodeRef) bool { return true }, why)
+	rs := &w.Releases
 	if next := rs.find(rs.Next); next != nil && next.Migration.IsDue() {
 		rs.setState(rs.Next, ReleaseCancelled, why)
 		rs.Next = 0
 	}
 	if rs.awaitsMigration() {
-		b.rollBack(ReleaseCancelled, why)
+		w.rollBack(ReleaseCancelled, why)
 	}
 }
 

@@ -48,7 +48,7 @@ func (s *State) decodeExecs(r *reader) {
 
 // savedFileSets lists the sets of files that a snapshot has sections for. The last is empty except during a migration,
 // and an empty set has no section.
-func (b *Bot) savedFileSets() []*fileset.Set { return append(b.fileSets(), &b.filesBeforeMigration) }
+func (w *Worker) savedFileSets() []*fileset.Set { return append(w.fileSets(), &w.filesBeforeMigration) }
 
 // migrateMark precedes WriteFiles.Migrate, which is left out if it is empty. No WaitLimit that follows in its place
 // begins with this byte.

@@ -267,18 +267,18 @@ func (c *ResetFiles) apply(s *State) Result {
 
 // renewFiles prepares the files for a new generation: the next node that runs the worker writes the restored files to
 // its folder.
-func (b *Bot) renewFiles(s *State) {
-	b.abandonExecs()
-	clear(b.workerNodes)
+func (w *Worker) renewFiles(s *State) {
+	w.abandonExecs()
+	clear(w.workerNodes)
 	if s.hasRules(RulesClusterPaths) {
-		b.wantAllFiles()
-		b.Files.Restored = b.Files.Set.Len()+b.Files.Put.Len() > 0
+		w.wantAllFiles()
+		w.Files.Restored = w.Files.Set.Len()+w.Files.Put.Len() > 0
 	}
-	b.uploads = [targets]upload{}
-	if b.Files.Unreplicated == "" {
-		b.Files.Claim = 0
+	w.uploads = [targets]upload{}
+	if w.Files.Unreplicated == "" {
+		w.Files.Claim = 0
 	}
-	for _, rev := range []*uint64{&b.Files.Rev, &b.Files.PutRev, &b.Releases.Rev} {
+	for _, rev := range []*uint64{&w.Files.Rev, &w.Files.PutRev, &w.Releases.Rev} {
 		if *rev != 0 {
 			*rev += renewalSkip
 		}

@@ -74,8 +74,8 @@ func (n *WorkerNode) CannotReplicate(paths []string) string {
 }
 
 // CannotReplicate is WorkerNode.CannotReplicate for the supervisor of a copy.
-func (b *Bot) CannotReplicate(cp *Copy, paths []string) string {
-	return new(b.nodeOf(cp)).CannotReplicate(paths)
+func (w *Worker) CannotReplicate(cp *Copy, paths []string) string {
+	return new(w.nodeOf(cp)).CannotReplicate(paths)
 }
 
 // clusterPathsObstacle is Files.obstacle for a cluster that has a list of paths.
@@ -105,21 +105,21 @@ func (f *Files) want(paths []string) { f.Wanted = fileset.Roots(f.Wanted, paths)
 
 // wantOnly replaces the paths that are to be replicated. A node's --files add a removed path again only at the node's
 // next start.
-func (b *Bot) wantOnly(paths []string) {
-	f := &b.Files
+func (w *Worker) wantOnly(paths []string) {
+	f := &w.Files
 	if len(fileset.Uncovered(paths, f.Wanted)) > 0 {
 		f.PutRev++ // tells the nodes that later files of a removed path don't descend from theirs
 	}
 	f.Wanted = fileset.Roots(paths)
-	for id, n := range b.workerNodes {
+	for id, n := range w.workerNodes {
 		n.Paths = coveredBy(paths, n.Paths)
-		b.workerNodes[id] = n
+		w.workerNodes[id] = n
 	}
 }
 
 // flaggedPaths returns the paths that the living nodes have named with --files.
-func (b *Bot) flaggedPaths() (paths []string) {
-	for _, n := range b.workerNodes {
+func (w *Worker) flaggedPaths() (paths []string) {
+	for _, n := range w.workerNodes {
 		paths = append(paths, n.Paths...)
 	}
 	return fileset.Roots(paths)
@@ -136,9 +136,9 @@ func coveredBy(roots, paths []string) (covered []string) {
 }
 
 // wantAllFiles puts paths in force that cover the nodes' --files, and all files that the state has.
-func (b *Bot) wantAllFiles() {
-	f := &b.Files
-	f.want(slices.Concat(f.InForce, f.Paths, f.Set.Paths(), f.Put.Paths(), b.flaggedPaths()))
+func (w *Worker) wantAllFiles() {
+	f := &w.Files
+	f.want(slices.Concat(f.InForce, f.Paths, f.Set.Paths(), f.Put.Paths(), w.flaggedPaths()))
 	f.InForce = f.Wanted
 }
 
@@ -149,11 +149,11 @@ func (s *State) adoptPaths() {
 	}
 }
 
-func (b *Bot) adoptPaths() Result {
-	f := &b.Files
-	b.wantAllFiles()
-	if cp := b.findWorkerCopy(hasBeenStarted); cp != nil {
-		f.InForce = b.nodeOf(cp).Paths // a copy keeps the paths of its start
+func (w *Worker) adoptPaths() Result {
+	f := &w.Files
+	w.wantAllFiles()
+	if cp := w.findWorkerCopy(hasBeenStarted); cp != nil {
+		f.InForce = w.nodeOf(cp).Paths // a copy keeps the paths of its start
 	}
 	mayBeFromBackup := f.Claim == 0 || f.Unreplicated != ""
 	f.Restored = mayBeFromBackup && f.Set.Len()+f.Put.Len() > 0
@@ -164,15 +164,15 @@ func hasBeenStarted(cp *Copy) bool { return cp.State > CopyOffered }
 
 // PathsBlocked says where and why the worker can't replicate the wanted paths, if that is where it runs, or ran last.
 // It then goes on with the paths in force, because no other node has the files of a new path.
-func (b *Bot) PathsBlocked() (where, why string) {
-	f := &b.Files
+func (w *Worker) PathsBlocked() (where, why string) {
+	f := &w.Files
 	if !f.PathsWait() {
 		return "", ""
 	}
-	if cp := b.findWorkerCopy(hasBeenStarted); cp != nil {
-		return cp.Where, b.CannotReplicate(cp, f.Wanted)
+	if cp := w.findWorkerCopy(hasBeenStarted); cp != nil {
+		return cp.Where, w.CannotReplicate(cp, f.Wanted)
 	}
-	if last, isUp := b.workerNodes[f.Node]; isUp {
+	if last, isUp := w.workerNodes[f.Node]; isUp {
 		return f.Node, last.CannotReplicate(f.Wanted)
 	}
 	return "", ""
@@ -200,8 +200,8 @@ func (x reconciler) settlePaths() (waits bool) {
 }
 
 // dropUnwantedFiles drops the cluster's copy of the files that are outside of the wanted paths.
-func (b *Bot) dropUnwantedFiles() {
-	f := &b.Files
+func (w *Worker) dropUnwantedFiles() {
+	f := &w.Files
 	dropped := fileset.Changes{}
 	for _, path := range fileset.Uncovered(f.Wanted, f.Set.Paths()) {
 		dropped[path] = nil
@@ -216,5 +216,5 @@ func (b *Bot) dropUnwantedFiles() {
 		f.Claim = 0 // a late cut would bring the files back
 	}
 	f.Rev++
-	b.uploads[ToFiles] = upload{}
+	w.uploads[ToFiles] = upload{}
 }

@@ -94,20 +94,20 @@ func (info *ReleaseInfo) decode(r *reader) {
 }
 
 // fileNumbers lists the numeric fields of the bot's files and releases, in the order in which a snapshot stores them.
-func (b *Bot) fileNumbers() []*uint64 {
-	f := &b.Files
-	rs := &b.Releases
+func (w *Worker) fileNumbers() []*uint64 {
+	f := &w.Files
+	rs := &w.Releases
 	all := []*uint64{
 		&f.Rev, &f.Claim, &f.PutRev, &f.PutDropped, &rs.Rev, &rs.Current, &rs.Next, &rs.Previous, &rs.RolledBack,
 	}
-	for i := range b.uploads {
-		u := &b.uploads[i]
+	for i := range w.uploads {
+		u := &w.uploads[i]
 		all = append(all, &u.id, &u.patches, &u.finished, &u.version)
 	}
 	for i := range rs.all {
 		all = append(all, &rs.all[i].Number, &rs.all[i].ID, &rs.all[i].Crashes)
 	}
-	if c := b.mainConsumer(); c != nil {
+	if c := w.mainConsumer(); c != nil {
 		for i := range c.Copies {
 			all = append(all, &c.Copies[i].Release)
 		}
@@ -117,17 +117,17 @@ func (b *Bot) fileNumbers() []*uint64 {
 
 // fileSets lists the bot's sets of files. A snapshot stores each set as its difference from the set before it, so the
 // list puts similar sets side by side.
-func (b *Bot) fileSets() []*fileset.Set {
-	all := []*fileset.Set{&b.Files.Set, &b.uploads[ToFiles].partial, &b.Files.Put, &b.uploads[ToPut].partial}
-	for i := range b.Releases.all {
-		all = append(all, &b.Releases.all[i].Set)
+func (w *Worker) fileSets() []*fileset.Set {
+	all := []*fileset.Set{&w.Files.Set, &w.uploads[ToFiles].partial, &w.Files.Put, &w.uploads[ToPut].partial}
+	for i := range w.Releases.all {
+		all = append(all, &w.Releases.all[i].Set)
 	}
-	return append(all, &b.uploads[ToRelease].partial)
+	return append(all, &w.uploads[ToRelease].partial)
 }
 
-func (b *Bot) usesFiles() bool {
-	return len(b.workerNodes) > 0 || b.Files.Node != "" ||
-		slices.ContainsFunc(b.fileNumbers(), func(n *uint64) bool { return *n != 0 })
+func (w *Worker) usesFiles() bool {
+	return len(w.workerNodes) > 0 || w.Files.Node != "" ||
+		slices.ContainsFunc(w.fileNumbers(), func(n *uint64) bool { return *n != 0 })
 }
 
 func (s *State) botsWithFiles() []*Bot {
@@ -196,8 +196,8 @@ func (s *State) decodeFiles(r *reader) {
 	}
 }
 
-func (b *Bot) captureFiles() (sets []fileset.Set) {
-	for _, set := range b.savedFileSets() {
+func (w *Worker) captureFiles() (sets []fileset.Set) {
+	for _, set := range w.savedFileSets() {
 		sets = append(sets, *set)
 	}
 	return sets

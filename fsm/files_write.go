@@ -27,26 +27,26 @@ type upload struct {
 }
 
 // dropUploads frees the memory of the sets that a process has left unfinished.
-func (b *Bot) dropUploads(sender NodeRef) {
-	for to, u := range b.uploads {
+func (w *Worker) dropUploads(sender NodeRef) {
+	for to, u := range w.uploads {
 		if u.sender == sender {
-			b.uploads[to] = upload{finished: u.finished, version: u.version}
+			w.uploads[to] = upload{finished: u.finished, version: u.version}
 		}
 	}
 }
 
 // Base returns the set from which the patches for a target start, and the revision that guards them.
-func (b *Bot) Base(to Target) (base fileset.Set, rev uint64) {
+func (w *Worker) Base(to Target) (base fileset.Set, rev uint64) {
 	switch to {
 	case ToFiles:
-		return b.Files.Set, b.Files.Rev
+		return w.Files.Set, w.Files.Rev
 	case ToPut:
-		return fileset.Set{}, b.Files.PutRev
+		return fileset.Set{}, w.Files.PutRev
 	}
-	if all := b.Releases.all; len(all) > 0 {
+	if all := w.Releases.all; len(all) > 0 {
 		base = all[len(all)-1].Set
 	}
-	return base, b.Releases.Rev
+	return base, w.Releases.Rev
 }
 
 // WriteFiles carries one patch of a set of files. The set takes effect as a whole, with the last patch. The result's

@@ -169,12 +169,12 @@ func (n *WorkerNode) obstacleFor(release uint64) (ObstacleKind, string) {
 }
 
 // addRelease checks a new release, gives it the next number, and begins to deploy it.
-func (b *Bot) addRelease(s *State, r Release, wait WaitLimit) Result {
-	rs := &b.Releases
+func (w *Worker) addRelease(s *State, r Release, wait WaitLimit) Result {
+	rs := &w.Releases
 	if r.hasAdditions() && !s.hasRules(RulesReleaseCommand) {
 		return needsRules(RulesReleaseCommand)
 	}
-	if b.isMigrating() {
+	if w.isMigrating() {
 		return refused("the migration of another deploy is running; wait, or end it with `botnode rollback`")
 	}
 	if err := r.Set.Check(); err != nil {
@@ -191,15 +191,15 @@ func (b *Bot) addRelease(s *State, r Release, wait WaitLimit) Result {
 		r.Number += rs.all[len(rs.all)-1].Number
 	}
 	rs.all = append(rs.all, r)
-	b.deploy(s, r.Number, wait)
-	b.dropOldReleases()
+	w.deploy(s, r.Number, wait)
+	w.dropOldReleases()
 	return Result{Version: r.Number}
 }
 
 // dropOldReleases drops the oldest unused releases until the rest are within the limits. Failed releases are dropped
 // first, since nobody goes back to them.
-func (b *Bot) dropOldReleases() {
-	rs := &b.Releases
+func (w *Worker) dropOldReleases() {
+	rs := &w.Releases
 	count := len(rs.all)
 	size := int64(0)
 	for _, r := range rs.all {
@@ -207,7 +207,7 @@ func (b *Bot) dropOldReleases() {
 	}
 	for _, from := range []ReleaseState{ReleaseCancelled, ReleaseReplaced} {
 		rs.all = slices.DeleteFunc(rs.all, func(r Release) bool {
-			used := r.Number == rs.Previous || b.AnyWorkerCopy(func(cp *Copy) bool { return cp.Release == r.Number })
+			used := r.Number == rs.Previous || w.AnyWorkerCopy(func(cp *Copy) bool { return cp.Release == r.Number })
 			withinLimits := count <= MaxReleases && size <= keptReleaseBytes
 			if r.State < from || used || withinLimits {
 				return false

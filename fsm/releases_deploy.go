@@ -11,17 +11,17 @@ import (
 
 // deploy begins to deploy a release, and cancels any deploy that is under way. wait is how long the switch to the
 // release may wait for a quiet moment.
-func (b *Bot) deploy(s *State, number uint64, wait WaitLimit) {
+func (w *Worker) deploy(s *State, number uint64, wait WaitLimit) {
 	const why = "another deploy or a rollback took its place"
-	if worker := b.mainConsumer(); worker != nil {
+	if worker := w.mainConsumer(); worker != nil {
 		worker.deployWait = wait
 	}
-	for _, c := range b.ofWorker {
+	for _, c := range w.ofWorker {
 		if wait == NoWait {
 			c.Quiet = QuietWait{}
 		}
 	}
-	rs := &b.Releases
+	rs := &w.Releases
 	rs.Rev++
 	rs.setState(rs.Next, ReleaseCancelled, why)
 	rs.Next = 0
@@ -30,20 +30,20 @@ func (b *Bot) deploy(s *State, number uint64, wait WaitLimit) {
 	starting := rs.inState(rs.Current, ReleaseStarting)
 	stays := starting != nil && starting.Migration.IsDone() && number > rs.Current
 	// A release in its canary must not become the one to go back to, or it could reach all parts unjudged.
-	isUnjudged := b.CanaryPart() != nil && s.hasRules(rulesLastingCanary) && b.whyNoFallback(s.Rules) == ""
+	isUnjudged := w.CanaryPart() != nil && s.hasRules(rulesLastingCanary) && w.whyNoFallback(s.Rules) == ""
 	if number != rs.Current && (isUnjudged || starting != nil) && !stays {
-		b.rollBack(ReleaseCancelled, why)
+		w.rollBack(ReleaseCancelled, why)
 	}
 	rs.RolledBack = 0
 	switch number {
 	case rs.Current: // nothing is left to do
 	case 0: // the code in the nodes' own folders needs no install
-		b.switchTo(0)
+		w.switchTo(0)
 	default:
 		rs.Next = number
 		rs.setState(number, ReleaseInstalling, "")
-		for _, n := range b.WorkerNodes() { // resetting its install makes each node check its folders again
-			b.setInstall(n, number, Install{Seq: n.Installs[number].Seq})
+		for _, n := range w.WorkerNodes() { // resetting its install makes each node check its folders again
+			w.setInstall(n, number, Install{Seq: n.Installs[number].Seq})
 		}
 	}
 }
@@ -54,23 +54,23 @@ func (b *Bot) deploy(s *State, number uint64, wait WaitLimit) {
 //
 // Going back to an older release is urgent. Then followInstalls waits only for the active copy's node, and fails the
 // deploy only if the install has failed on all nodes.
-func (b *Bot) followInstalls(worker *Consumer) {
-	rs := &b.Releases
+func (w *Worker) followInstalls(worker *Consumer) {
+	rs := &w.Releases
 	if rs.Next == 0 {
 		return
 	}
 	goesBack := rs.Next < rs.Current
 	var anyDone, anyBusy, mustWait bool
 	var failed *WorkerNode
-	for _, n := range b.WorkerNodes() {
+	for _, n := range w.WorkerNodes() {
 		switch state := n.Installs[rs.Next].State; {
 		case state > InstallDone:
 			failed = cmp.Or(failed, &n)
 		case state == InstallDone:
 			anyDone = true
-		case n.AcceptsDeploys && b.AnyWorkerCopy(func(cp *Copy) bool { return cp.Node == n.Node }):
+		case n.AcceptsDeploys && w.AnyWorkerCopy(func(cp *Copy) bool { return cp.Node == n.Node }):
 			anyBusy = true
-			serves := b.AnyWorkerCopy(func(cp *Copy) bool { return cp.Node == n.Node && cp.State == CopyActive })
+			serves := w.AnyWorkerCopy(func(cp *Copy) bool { return cp.Node == n.Node && cp.State == CopyActive })
 			if !goesBack || serves {
 				mustWait = true
 			}
@@ -80,8 +80,8 @@ func (b *Bot) followInstalls(worker *Consumer) {
 	if failed != nil && !otherNodesSuffice {
 		rs.failInstall(failed)
 	} else if anyDone && !mustWait {
-		b.switchTo(rs.Next)
-		b.waitForQuiet(worker.deployWait)
+		w.switchTo(rs.Next)
+		w.waitForQuiet(worker.deployWait)
 		worker.deployWait = NoWait
 	}
 }
@@ -98,8 +98,8 @@ func (rs *Releases) failInstall(n *WorkerNode) {
 }
 
 // switchTo makes a release the current one, and restarts the worker.
-func (b *Bot) switchTo(number uint64) {
-	rs := &b.Releases
+func (w *Worker) switchTo(number uint64) {
+	rs := &w.Releases
 	if r := rs.find(rs.Current); r != nil {
 		r.unproven = r.State == ReleaseTrial || r.State == ReleaseStarting
 		r.before = rs.Previous
@@ -110,12 +110,12 @@ func (b *Bot) switchTo(number uint64) {
 	rs.Current = number
 	rs.Next = 0
 	rs.RolledBack = 0
-	b.restartWorker()
+	w.restartWorker()
 }
 
 // rollBack gives up the current release for the previous one.
-func (b *Bot) rollBack(state ReleaseState, why string) {
-	rs := &b.Releases
+func (w *Worker) rollBack(state ReleaseState, why string) {
+	rs := &w.Releases
 	rs.setState(rs.Current, state, why)
 	rs.setState(rs.Previous, ReleaseLive, "")
 	if rs.Next == rs.Previous {
@@ -124,34 +124,34 @@ func (b *Bot) rollBack(state ReleaseState, why string) {
 	rs.RolledBack = rs.Current
 	rs.Current = rs.Previous
 	rs.Previous = 0
-	if r := rs.find(rs.Current); r != nil && r.unproven && b.canRun(r.before) {
+	if r := rs.find(rs.Current); r != nil && r.unproven && w.canRun(r.before) {
 		r.State = ReleaseTrial
 		rs.Previous = r.before
 	}
-	b.restartWorker()
+	w.restartWorker()
 }
 
 // restartWorker restarts the worker after the current release has changed. Copies that already run the current release
 // stay, unless they are due for a restart anyway. The crashes that were counted against open events are forgotten,
 // because crashes of other code say nothing about an event.
-func (b *Bot) restartWorker() {
-	c := b.mainConsumer()
+func (w *Worker) restartWorker() {
+	c := w.mainConsumer()
 	if c == nil {
 		return
 	}
 	c.Version++
-	b.keepTurns()
+	w.keepTurns()
 	for i := range c.Copies {
 		cp := &c.Copies[i]
-		if cp.State > CopyOffered && cp.Release == b.Releases.Current && cp.Version >= c.lastRestart {
+		if cp.State > CopyOffered && cp.Release == w.Releases.Current && cp.Version >= c.lastRestart {
 			cp.Version = c.Version
 		}
-		if cp.State == CopyActive && cp.Version == c.Version && !b.takesTurns(c) {
+		if cp.State == CopyActive && cp.Version == c.Version && !w.takesTurns(c) {
 			c.Started = c.Version
-			b.releaseServes(cp.Release)
+			w.releaseServes(cp.Release)
 		}
 	}
-	for _, c := range b.ofWorker {
+	for _, c := range w.ofWorker {
 		c.forgetDeaths()
 	}
 }
@@ -166,13 +166,13 @@ func (p *Progress) forgetDeaths() {
 
 // releaseServes records that a copy of a release has become active. A release that was starting goes on trial if there
 // is an older release to go back to, and is live otherwise.
-func (b *Bot) releaseServes(number uint64) {
-	rs := &b.Releases
+func (w *Worker) releaseServes(number uint64) {
+	rs := &w.Releases
 	r := rs.inState(number, ReleaseStarting)
 	if r == nil {
 		return
 	}
-	hasFallback := rs.Previous != 0 || b.canRun(0)
+	hasFallback := rs.Previous != 0 || w.canRun(0)
 	if rs.Previous < number && hasFallback {
 		r.State = ReleaseTrial
 	} else {
@@ -182,50 +182,50 @@ func (b *Bot) releaseServes(number uint64) {
 
 // HasOwnCode reports whether any supervisor can run the worker without a release. A supervisor on another host than a
 // node's always can.
-func (b *Bot) HasOwnCode() bool {
-	return slices.ContainsFunc(b.WorkerNodes(), func(n WorkerNode) bool { return !n.NeedsRelease }) ||
-		b.AnyWorkerCopy(func(cp *Copy) bool { return !b.nodeOf(cp).NeedsRelease })
+func (w *Worker) HasOwnCode() bool {
+	return slices.ContainsFunc(w.WorkerNodes(), func(n WorkerNode) bool { return !n.NeedsRelease }) ||
+		w.AnyWorkerCopy(func(cp *Copy) bool { return !w.nodeOf(cp).NeedsRelease })
 }
 
 // canRun reports whether there is a supervisor that has a release, or may get it.
-func (b *Bot) canRun(number uint64) bool {
+func (w *Worker) canRun(number uint64) bool {
 	if number == 0 {
-		return b.HasOwnCode()
+		return w.HasOwnCode()
 	}
 	installs := func(n WorkerNode) bool { return n.AcceptsDeploys && n.Installs[number].State <= InstallDone }
-	rs := &b.Releases
-	return rs.find(number) != nil && !rs.hasFailed(number) && slices.ContainsFunc(b.WorkerNodes(), installs)
+	rs := &w.Releases
+	return rs.find(number) != nil && !rs.hasFailed(number) && slices.ContainsFunc(w.WorkerNodes(), installs)
 }
 
 // CanRollBack reports whether a deploy is still bringing a release into service, and has code to go back to. rules are
 // those in force.
-func (b *Bot) CanRollBack(number, rules uint64) bool {
-	rs := &b.Releases
+func (w *Worker) CanRollBack(number, rules uint64) bool {
+	rs := &w.Releases
 	if rs.inState(number, ReleaseStarting) != nil {
-		return b.canRun(rs.Previous)
+		return w.canRun(rs.Previous)
 	}
-	return rs.OnTrial(number) && b.IsRolling() && b.whyNoFallback(rules) == ""
+	return rs.OnTrial(number) && w.IsRolling() && w.whyNoFallback(rules) == ""
 }
 
 // NoFallback says why the current release wouldn't be rolled back if it kept crashing on trial. It returns "" if the
 // release would be, or isn't on trial. rules are those in force.
-func (b *Bot) NoFallback(rules uint64) string {
-	if !b.Releases.OnTrial(b.Releases.Current) {
+func (w *Worker) NoFallback(rules uint64) string {
+	if !w.Releases.OnTrial(w.Releases.Current) {
 		return ""
 	}
-	return b.whyNoFallback(rules)
+	return w.whyNoFallback(rules)
 }
 
-func (b *Bot) whyNoFallback(rules uint64) string {
-	previous := b.Releases.Previous
-	if !b.canRun(previous) {
+func (w *Worker) whyNoFallback(rules uint64) string {
+	previous := w.Releases.Previous
+	if !w.canRun(previous) {
 		return "no node can run the code that came before it"
 	}
 	if previous != 0 || rules < rulesFallback {
 		return ""
 	}
 	// Nothing brings the code of one node's folder to the others, so the bot would depend on that node alone.
-	for _, n := range b.WorkerNodes() {
+	for _, n := range w.WorkerNodes() {
 		if n.NeedsRelease {
 			return "node " + n.Node.ID + " has no program in its own folder"
 		}
@@ -234,8 +234,8 @@ func (b *Bot) whyNoFallback(rules uint64) string {
 }
 
 // blameRelease counts a copy's crash against the copy's release, and reports whether the release is rolled back now.
-func (b *Bot) blameRelease(s *State, c *Consumer, cp *Copy, report *UpdateCopy) bool {
-	r := b.Releases.find(cp.Release)
+func (w *Worker) blameRelease(s *State, c *Consumer, cp *Copy, report *UpdateCopy) bool {
+	r := w.Releases.find(cp.Release)
 	if r == nil {
 		return false
 	}
@@ -249,21 +249,21 @@ func (b *Bot) blameRelease(s *State, c *Consumer, cp *Copy, report *UpdateCopy) 
 	managerHasCrashed := cp.IsManager && report.State == CopyStopping
 	switch {
 	case r.State == ReleaseStarting && (report.Failed || managerHasCrashed):
-		b.rollBack(ReleaseStartFailed, c.Why)
+		w.rollBack(ReleaseStartFailed, c.Why)
 		return true
 	case r.State == ReleaseTrial:
 		// The crashes of each part are counted apart, since the end of one node or manager ends many parts at once.
-		if b.HasParts() {
+		if w.HasParts() {
 			c.trialCrashes++
 			r.Crashes = max(r.Crashes, c.trialCrashes)
 		} else {
 			r.Crashes++
 		}
 		// A copy that goes without having stopped was on a silent node.
-		canaryHasCrashed := b.IsCanary(c, cp) && report.State == CopyStopping
+		canaryHasCrashed := w.IsCanary(c, cp) && report.State == CopyStopping
 		crashedTooOften := r.Crashes >= TrialCrashes || canaryHasCrashed
-		if crashedTooOften && b.whyNoFallback(s.Rules) == "" {
-			b.rollBack(ReleaseCrashed, c.Why)
+		if crashedTooOften && w.whyNoFallback(s.Rules) == "" {
+			w.rollBack(ReleaseCrashed, c.Why)
 			return true
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/deferral"
-	"github.com/botnode/botnode/internal/fileset"
 )
 
 // NodeRef names one process of a node: the node's id and an incarnation. The zero NodeRef means
@@ -212,18 +211,7 @@ type Bot struct {
 	// Deferred counts the interactions that the nodes have deferred for workers and clients.
 	Deferred uint64
 
-	// Files, Releases and Env are the files, the code and the environment variables of the bot's worker.
-	Files       Files
-	Releases    Releases
-	Env         Env
-	uploads     [targets]upload
-	workerNodes map[string]WorkerNode // by id
-
-	execs []Exec // the oldest first
-	// migrationHasBegun means that the command of the migration in execs may have started. filesBeforeMigration is what
-	// Files.Set was then.
-	migrationHasBegun    bool
-	filesBeforeMigration fileset.Set
+	Worker
 
 	// Application is the raw application object of the newest READY; nil before the first. Its
 	// bytes are immutable.
@@ -236,7 +224,6 @@ type botReaders struct {
 	*kv
 	*clients
 	*interactions
-	*consumers
 }
 
 // State is everything that is replicated. It is not safe for concurrent use:
@@ -304,10 +291,10 @@ func newBot(name string) *Bot {
 		interactions: newInteractions(),
 		answers:      newAnswerStore(),
 		histories:    make(map[uint64]deferral.History),
-		workerNodes:  make(map[string]WorkerNode),
 		consumers:    consumers{byName: make(map[string]*Consumer)},
 	}
-	b.botReaders = botReaders{&b.journal, &b.kv, &b.clients, &b.interactions, &b.consumers}
+	b.botReaders = botReaders{&b.journal, &b.kv, &b.clients, &b.interactions}
+	b.Worker = newWorker(&b.consumers, &b.Config)
 	return b
 }
 

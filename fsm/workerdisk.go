@@ -72,15 +72,15 @@ func (x reconciler) leavesFullDisk(cp *Copy) bool {
 
 // noteFailedTakeover is called when a copy has failed soon after its start. The program may work only where the disk is
 // full, so it runs there again once it has failed on all other nodes.
-func (b *Bot) noteFailedTakeover(failed *Copy) {
-	if n := b.nodeOf(failed); n.Supervisor != 0 && b.anyFullDisk() {
+func (w *Worker) noteFailedTakeover(failed *Copy) {
+	if n := w.nodeOf(failed); n.Supervisor != 0 && w.anyFullDisk() {
 		n.hasFailedToTakeOver = true
-		b.workerNodes[n.Node.ID] = n
+		w.workerNodes[n.Node.ID] = n
 	}
 }
 
-func (b *Bot) anyFullDisk() bool {
-	return slices.ContainsFunc(b.WorkerNodes(), func(n WorkerNode) bool { return n.DiskIsFull })
+func (w *Worker) anyFullDisk() bool {
+	return slices.ContainsFunc(w.WorkerNodes(), func(n WorkerNode) bool { return n.DiskIsFull })
 }
 
 // anyDiskFacts reports whether the snapshot needs the section of full disks. A node's failure outlasts the record of a

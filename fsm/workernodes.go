@@ -76,11 +76,11 @@ type Install struct {
 }
 
 // WorkerNodes returns the nodes that have the worker's command, by id.
-func (b *Bot) WorkerNodes() []WorkerNode { return sortedValues(b.workerNodes) }
+func (w *Worker) WorkerNodes() []WorkerNode { return sortedValues(w.workerNodes) }
 
 // WorkerNode returns what a node's process has said of its worker.
-func (b *Bot) WorkerNode(node NodeRef) (WorkerNode, bool) {
-	if n, ok := b.workerNodes[node.ID]; ok && n.Node == node {
+func (w *Worker) WorkerNode(node NodeRef) (WorkerNode, bool) {
+	if n, ok := w.workerNodes[node.ID]; ok && n.Node == node {
 		return n, true
 	}
 	return WorkerNode{}, false
@@ -88,8 +88,8 @@ func (b *Bot) WorkerNode(node NodeRef) (WorkerNode, bool) {
 
 // nodeOf returns the record of the node that runs a copy. The record is empty if the copy's supervisor isn't the node's
 // own, as with `botnode run`.
-func (b *Bot) nodeOf(cp *Copy) WorkerNode {
-	if n, _ := b.WorkerNode(cp.Node); n.Supervisor == cp.Supervisor {
+func (w *Worker) nodeOf(cp *Copy) WorkerNode {
+	if n, _ := w.WorkerNode(cp.Node); n.Supervisor == cp.Supervisor {
 		return n
 	}
 	return WorkerNode{}
@@ -110,27 +110,27 @@ const (
 )
 
 // ObstacleOf says why an offered copy of the worker can't start, also in words for people.
-func (b *Bot) ObstacleOf(cp *Copy) (ObstacleKind, string) {
-	return b.obstacleFor(cp, b.Releases.Current)
+func (w *Worker) ObstacleOf(cp *Copy) (ObstacleKind, string) {
+	return w.obstacleFor(cp, w.Releases.Current)
 }
 
 // LacksCode reports whether a copy is offered at a node that can't run the current release, whichever files it has.
-func (b *Bot) LacksCode(cp *Copy) bool {
-	n := b.nodeOf(cp)
-	kind, _ := n.obstacleFor(b.Releases.Current)
+func (w *Worker) LacksCode(cp *Copy) bool {
+	n := w.nodeOf(cp)
+	kind, _ := n.obstacleFor(w.Releases.Current)
 	return cp.State == CopyOffered && kind != NoObstacle
 }
 
 // obstacleFor is ObstacleOf for a copy that is to run a certain release.
-func (b *Bot) obstacleFor(cp *Copy, release uint64) (ObstacleKind, string) {
-	n := b.nodeOf(cp)
-	if kind, why := b.Files.obstacle(&n); kind != NoObstacle {
+func (w *Worker) obstacleFor(cp *Copy, release uint64) (ObstacleKind, string) {
+	n := w.nodeOf(cp)
+	if kind, why := w.Files.obstacle(&n); kind != NoObstacle {
 		return kind, why
 	}
 	if kind, why := n.obstacleFor(release); kind != NoObstacle {
 		return kind, why
 	}
-	return b.Env.obstacle(&n)
+	return w.Env.obstacle(&n)
 }
 
 // changeWorker calls f with a bot. If f succeeds, changeWorker starts, promotes and stops the worker's copies as
@@ -266,13 +266,13 @@ func (c *ReportInstall) apply(s *State) Result {
 }
 
 // setInstall records a node's install of a release, and drops the node's installs of releases that are gone.
-func (b *Bot) setInstall(n WorkerNode, number uint64, in Install) {
+func (w *Worker) setInstall(n WorkerNode, number uint64, in Install) {
 	installs := make(map[uint64]Install)
 	maps.Copy(installs, n.Installs)
 	installs[number] = in
-	maps.DeleteFunc(installs, func(number uint64, _ Install) bool { return b.Releases.find(number) == nil })
+	maps.DeleteFunc(installs, func(number uint64, _ Install) bool { return w.Releases.find(number) == nil })
 	n.Installs = installs
-	b.workerNodes[n.Node.ID] = n
+	w.workerNodes[n.Node.ID] = n
 }
 
 // shorten cuts a text to at most MaxKey bytes.

@@ -211,29 +211,29 @@ func (b *Bot) begin(c *Consumer) {
 
 // dropReplacedParts removes the parts that are no longer in use, once other consumers have all their guilds, and have
 // passed all events that they have finished. In the same case the main consumer ceases to wait for events.
-func (b *Bot) dropReplacedParts() {
-	if !b.HasParts() {
+func (w *Worker) dropReplacedParts() {
+	if !w.HasParts() {
 		return
 	}
-	if main := b.mainConsumer(); main.Begun && main.find(getsEvents) == nil && b.isReplaced(main) {
+	if main := w.mainConsumer(); main.Begun && main.find(getsEvents) == nil && w.isReplaced(main) {
 		main.Begun = false
 		main.Progress = Progress{}
 		main.Intents = 0
 	}
-	for _, part := range b.workerParts() {
+	for _, part := range w.workerParts() {
 		isUnused := !part.IsSupervised() && len(part.Copies) == 0
-		if isUnused && (!part.Begun || b.isReplaced(part)) {
-			b.mainConsumer().takeCounts(part)
-			delete(b.byName, part.Name)
-			b.indexWorker()
+		if isUnused && (!part.Begun || w.isReplaced(part)) {
+			w.mainConsumer().takeCounts(part)
+			delete(w.byName, part.Name)
+			w.indexWorker()
 		}
 	}
 }
 
 // isReplaced reports whether running consumers with one total of shards have all guilds of c, and need nothing of c.
-func (b *Bot) isReplaced(c *Consumer) bool {
+func (w *Worker) isReplaced(c *Consumer) bool {
 	var successors ShardList
-	for _, other := range b.ofWorker {
+	for _, other := range w.ofWorker {
 		if other == c || !other.Begun || other.Watermark() < c.Read || other.find(getsEvents) == nil {
 			continue
 		}

@@ -21,25 +21,25 @@ func (rs *Releases) HasServedBefore(number uint64) bool {
 
 // WhyNoCanary says why the new release that is being deployed reaches all parts of a spread worker at once. It returns
 // "" if the release gets a canary, and in all other cases, such as a rollback or a first deploy.
-func (b *Bot) WhyNoCanary() string {
-	rs := &b.Releases
+func (w *Worker) WhyNoCanary() string {
+	rs := &w.Releases
 	release := rs.find(rs.Next)
 	replaced := rs.Current
 	if release == nil {
 		release = rs.inState(rs.Current, ReleaseStarting)
 		replaced = rs.Previous
 	}
-	isSpread := b.Config.WorkerParts != "" || b.hasSource(FromSupervisor)
-	if release == nil || release.Number < replaced || !isSpread || !b.canRun(replaced) {
+	isSpread := w.config.WorkerParts != "" || w.hasSource(FromSupervisor)
+	if release == nil || release.Number < replaced || !isSpread || !w.canRun(replaced) {
 		return ""
 	}
-	hasSwitchedAll := rs.Next == 0 && b.CanaryPart() == nil && !slices.ContainsFunc(b.ofWorker, b.awaitsRelease)
+	hasSwitchedAll := rs.Next == 0 && w.CanaryPart() == nil && !slices.ContainsFunc(w.ofWorker, w.awaitsRelease)
 	switch {
 	case release.Migration.IsDue(), hasSwitchedAll && release.Migration.IsDone():
 		return "the old code must not run after the migration"
-	case b.HasReplicatedPaths():
+	case w.HasReplicatedPaths():
 		return "the bot's replicated files can be in only one release"
-	case hasSwitchedAll && b.HasParts():
+	case hasSwitchedAll && w.HasParts():
 		return "no part was running"
 	}
 	return ""
@@ -48,20 +48,20 @@ func (b *Bot) WhyNoCanary() string {
 // resumeCanary handles a rollback to a release that is on trial, and hasn't reached all parts. A part that comes back
 // from the failed release is the canary, since the deploy of that release may have cut the first canary's time short.
 // From rulesLastingCanary on, such a deploy cancels the first canary's release instead.
-func (b *Bot) resumeCanary() {
-	rs := &b.Releases
-	members := b.rollingOrder()
+func (w *Worker) resumeCanary() {
+	rs := &w.Releases
+	members := w.rollingOrder()
 	isOlder := func(c *Consumer) bool { return c.IsPart() && c.Turn.Release < rs.Current }
 	comesBack := func(c *Consumer) bool { return c.IsPart() && rs.hasFailed(c.Turn.Release) }
 	first := slices.IndexFunc(members, comesBack)
 	if rs.OnTrial(rs.Current) && first >= 0 && slices.ContainsFunc(members, isOlder) {
-		b.mainConsumer().Rollout.Canary = members[first].Name
+		w.mainConsumer().Rollout.Canary = members[first].Name
 	}
 }
 
 // IsCanary reports whether a copy of a part is the first that runs the current release, and has yet to be judged.
-func (b *Bot) IsCanary(part *Consumer, cp *Copy) bool {
-	return part.IsPart() && b.mainConsumer().Rollout.Canary == part.Name && cp.Release == b.Releases.Current
+func (w *Worker) IsCanary(part *Consumer, cp *Copy) bool {
+	return part.IsPart() && w.mainConsumer().Rollout.Canary == part.Name && cp.Release == w.Releases.Current
 }
 
 // JudgeCanary ends the time in which only one part runs a new release.

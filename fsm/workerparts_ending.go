@@ -6,18 +6,18 @@ import "slices"
 // their successors answer. If the whole worker ends, none come, so their processes stay until that event is finished.
 
 // WholeWorkerEnds reports whether the worker's copies get no successors before all of them have ended.
-func (b *Bot) WholeWorkerEnds() bool {
-	main := b.mainConsumer()
+func (w *Worker) WholeWorkerEnds() bool {
+	main := w.mainConsumer()
 	if main == nil {
 		return false
 	}
-	_, hasLoneExec := b.LoneExec()
-	allSupervisorsLeave := !b.AnyWorkerCopy(func(cp *Copy) bool { return !cp.Leaving })
-	isStopped := main.Stop.InForce || hasLoneExec || b.Releases.awaitsMigration()
+	_, hasLoneExec := w.LoneExec()
+	allSupervisorsLeave := !w.AnyWorkerCopy(func(cp *Copy) bool { return !cp.Leaving })
+	isStopped := main.Stop.InForce || hasLoneExec || w.Releases.awaitsMigration()
 	isNoLongerSpread := func(part *Consumer) bool {
 		return !part.IsSupervised() && part.find(func(cp *Copy) bool { return !isChild(cp) }) != nil
 	}
-	ceasesToSpread := !b.hasSource(FromManager) && slices.ContainsFunc(b.workerParts(), isNoLongerSpread)
+	ceasesToSpread := !w.hasSource(FromManager) && slices.ContainsFunc(w.workerParts(), isNoLongerSpread)
 	return isStopped || allSupervisorsLeave || ceasesToSpread
 }
 

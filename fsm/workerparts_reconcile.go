@@ -199,8 +199,8 @@ func (x reconciler) awaitsMoreOffers() bool {
 }
 
 // noteFailedStart records that a part has failed under a supervisor, before it had served for long.
-func (b *Bot) noteFailedStart(supervisor uint64) {
-	main := b.mainConsumer()
+func (w *Worker) noteFailedStart(supervisor uint64) {
+	main := w.mainConsumer()
 	newest := main.failedStarts[max(len(main.failedStarts)+1-MaxCopies, 0):]
 	main.failedStarts = append(slices.Clip(newest), supervisor)
 }

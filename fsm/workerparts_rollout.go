@@ -43,17 +43,17 @@ func (cs *consumers) AwaitsTurn(c *Consumer) bool {
 }
 
 // awaitsRelease reports whether c is a part that has yet to be switched to the current release.
-func (b *Bot) awaitsRelease(c *Consumer) bool {
-	return c.IsPart() && b.AwaitsTurn(c) && c.Turn.Release != b.Releases.Current
+func (w *Worker) awaitsRelease(c *Consumer) bool {
+	return c.IsPart() && w.AwaitsTurn(c) && c.Turn.Release != w.Releases.Current
 }
 
 // IsRolling reports whether any consumer has yet to get its turn.
 func (cs *consumers) IsRolling() bool { return slices.ContainsFunc(cs.ofWorker, cs.AwaitsTurn) }
 
 // WantedOf returns the lowest Copy.Version that a consumer's copies should have, and the release that they should run.
-func (b *Bot) WantedOf(c *Consumer) (version, release uint64) {
-	if !b.takesTurns(c) {
-		return c.Version, b.Releases.Current
+func (w *Worker) WantedOf(c *Consumer) (version, release uint64) {
+	if !w.takesTurns(c) {
+		return c.Version, w.Releases.Current
 	}
 	if c.IsPart() {
 		return c.Version, c.Turn.Release
@@ -73,21 +73,21 @@ func (x reconciler) isSettled(c *Consumer) bool {
 }
 
 // restartAll asks for a restart of the whole worker. wait is how long it may wait for a quiet moment.
-func (b *Bot) restartAll(s *State, wait WaitLimit) {
-	main := b.mainConsumer()
+func (w *Worker) restartAll(s *State, wait WaitLimit) {
+	main := w.mainConsumer()
 	main.Version++
 	main.failedStarts = nil
 	if s.hasRules(rulesLastingRestart) {
 		main.lastRestart = main.Version
 	}
-	b.waitForQuiet(wait)
+	w.waitForQuiet(wait)
 }
 
 // waitForQuiet makes the restart of the whole worker that was just asked for wait for a quiet moment.
-func (b *Bot) waitForQuiet(limit WaitLimit) {
-	main := b.mainConsumer()
+func (w *Worker) waitForQuiet(limit WaitLimit) {
+	main := w.mainConsumer()
 	main.beginQuietWait(limit)
-	if len(b.rollingOrder()) > 0 {
+	if len(w.rollingOrder()) > 0 {
 		main.Rollout.wait = limit
 	}
 }
@@ -172,15 +172,15 @@ func (x reconciler) giveTurn(c *Consumer, wait WaitLimit) {
 
 // keepTurns is called when the current release has changed, and the worker's version was raised for that. The consumers
 // that run that release already need no turn, unless they are due for a restart anyway.
-func (b *Bot) keepTurns() {
-	main := b.mainConsumer()
+func (w *Worker) keepTurns() {
+	main := w.mainConsumer()
 	main.Rollout = Rollout{}
 	main.failedStarts = nil
-	for _, c := range b.ofWorker {
+	for _, c := range w.ofWorker {
 		c.trialCrashes = 0
-		if b.takesTurns(c) && c.Turn.Release == b.Releases.Current && c.Turn.Version >= main.lastRestart {
+		if w.takesTurns(c) && c.Turn.Release == w.Releases.Current && c.Turn.Version >= main.lastRestart {
 			c.Turn.Version = main.Version
 		}
 	}
-	b.resumeCanary()
+	w.resumeCanary()
 }

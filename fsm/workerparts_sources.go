@@ -51,38 +51,40 @@ func (c *Config) HasRanges() bool { return c.WorkerParts != "" && c.WorkerParts 
 
 // SpreadsManager reports whether the children of the worker's manager are to run on all nodes. They aren't if the
 // worker has replicated files, which only one node can use.
-func (b *Bot) SpreadsManager() bool {
-	return b.Config.WorkerParts == PartsOfManager && !b.HasReplicatedPaths()
+func (w *Worker) SpreadsManager() bool {
+	return w.config.WorkerParts == PartsOfManager && !w.HasReplicatedPaths()
 }
 
 // HasReplicatedPaths reports whether any of the worker's files are replicated, or are about to be.
-func (b *Bot) HasReplicatedPaths() bool { return len(b.Files.Wanted) > 0 || len(b.Files.InForce) > 0 }
+func (w *Worker) HasReplicatedPaths() bool {
+	return len(w.Files.Wanted) > 0 || len(w.Files.InForce) > 0
+}
 
 // changePartsSetting restarts the worker after the setting worker_parts has changed.
-func (b *Bot) changePartsSetting() {
-	if main := b.mainConsumer(); main != nil {
+func (w *Worker) changePartsSetting() {
+	if main := w.mainConsumer(); main != nil {
 		main.Version++
 		main.failedStarts = nil
-		b.unsupervise(FromSetting)
-		b.unsupervise(FromManager)
-		b.addRanges()
+		w.unsupervise(FromSetting)
+		w.unsupervise(FromManager)
+		w.addRanges()
 	}
 }
 
 // addRanges creates the parts that the setting worker_parts asks for.
-func (b *Bot) addRanges() {
-	ranges, _ := ParseRanges(b.Config.WorkerParts) // a setting that can't be parsed asks for none
+func (w *Worker) addRanges() {
+	ranges, _ := ParseRanges(w.config.WorkerParts) // a setting that can't be parsed asks for none
 	for _, shards := range ranges {
-		if part := b.addConsumer(PartConsumer(shards), shards); part != nil {
-			b.supervise(part, FromSetting)
+		if part := w.addConsumer(PartConsumer(shards), shards); part != nil {
+			w.supervise(part, FromSetting)
 		}
 	}
 }
 
 // supervise makes supervisors start a part, with the worker's newest version.
-func (b *Bot) supervise(part *Consumer, source PartSource) {
+func (w *Worker) supervise(part *Consumer, source PartSource) {
 	if !part.IsSupervised() {
-		part.Turn = Turn{Version: b.mainConsumer().Version, Release: b.Releases.Current}
+		part.Turn = Turn{Version: w.mainConsumer().Version, Release: w.Releases.Current}
 		part.Version++ // a copy from before is replaced
 	}
 	part.Source = source
@@ -110,12 +112,12 @@ func (cs *consumers) hasSource(source PartSource) bool {
 }
 
 // dropLapsedSources ends the parts whose source is gone.
-func (b *Bot) dropLapsedSources() {
-	if !b.SpreadsManager() && b.hasSource(FromManager) {
-		b.unsupervise(FromManager)
-		b.mainConsumer().Version++ // the next manager forks its children itself
+func (w *Worker) dropLapsedSources() {
+	if !w.SpreadsManager() && w.hasSource(FromManager) {
+		w.unsupervise(FromManager)
+		w.mainConsumer().Version++ // the next manager forks its children itself
 	}
-	for _, part := range b.workerParts() {
+	for _, part := range w.workerParts() {
 		if part.Source == FromSupervisor && len(part.Copies) == 0 {
 			part.unsupervise()
 		}
