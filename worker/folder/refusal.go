@@ -1,12 +1,12 @@
 package folder
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/pack"
+	"github.com/botnode/botnode/worker/releases"
 )
 
 // refusal says why the release next must not follow the release current, which is installed in dir, and how to go on.
@@ -40,16 +40,18 @@ func (f *Folder) refusal(dir string, current, next *fsm.Release) string {
 		return whyReplaced(replaced, removed)
 	}
 	if command := pack.CopyCommand(moves); command != "" {
-		why := "the bot has changed " + someOf(moved) + ", which this release moves. To take the bot's data along, " +
-			"deploy with --migrate '" + command + "'" + overwrites + ". --leave-files leaves it where it is"
+		why := "the bot has changed " + releases.SomeOf(moved) + ", which this release moves. " +
+			"To take the bot's data along, deploy with --migrate '" + command + "'" + overwrites +
+			". --leave-files leaves it where it is"
 		if len(why) <= fsm.MaxKey {
 			return why
 		}
 	}
 	if len(removed) > 0 {
-		return "the bot has changed " + someOf(removed) + ", which this release removes. If the bot still uses it " +
-			"there, name it in .gitignore. If it has a new path, deploy with --migrate 'cp OLD NEW', which names " +
-			"each such file. --leave-files leaves the data where it is, whether the bot uses it or not"
+		return "the bot has changed " + releases.SomeOf(removed) + ", which this release removes. " +
+			"If the bot still uses it there, name it in .gitignore. " +
+			"If it has a new path, deploy with --migrate 'cp OLD NEW', which names each such file. " +
+			"--leave-files leaves the data where it is, whether the bot uses it or not"
 	}
 	return ""
 }
@@ -88,24 +90,11 @@ func fateOf(name string, current, next fileset.Set) (to string, isUntracked bool
 }
 
 func whyReplaced(replaced, removed []string) string {
-	why := "the bot has changed " + someOf(replaced) + ", which this release would replace. " +
+	why := "the bot has changed " + releases.SomeOf(replaced) + ", which this release would replace. " +
 		"To keep the bot's version, run `botnode files add PATH`, and deploy again. To take the release's version, " +
 		"deploy with --leave-files: the bot's is then moved to botnode-aside"
 	if len(removed) > 0 {
-		why += ". The release also removes the changed " + someOf(removed)
+		why += ". The release also removes the changed " + releases.SomeOf(removed)
 	}
 	return why
-}
-
-// someOf lists the first few files. It keeps the list short, so that the advice after it still fits into a report.
-func someOf(files []string) string {
-	text := fmt.Sprintf("%.100q", files[0])
-	for i, name := range files[1:] {
-		longer := fmt.Sprintf("%s, %q", text, name)
-		if len(longer) > fsm.MaxKey/5 {
-			return fmt.Sprintf("%s and %d more", text, len(files)-1-i)
-		}
-		text = longer
-	}
-	return text
 }

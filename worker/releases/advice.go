@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/worker"
 )
 
@@ -66,4 +67,18 @@ func (x *install) adviceOnMissing(program string) string {
 			"or install the program on the nodes", name)
 	}
 	return needsProgram
+}
+
+// SomeOf lists the first few files or packages. It keeps the list short, so that the advice after it still
+// fits into a report.
+func SomeOf(files []string) string {
+	text := fmt.Sprintf("%.100q", files[0])
+	for i, name := range files[1:] {
+		longer := fmt.Sprintf("%s, %q", text, name)
+		if len(longer) > fsm.MaxKey/5 {
+			return fmt.Sprintf("%s and %d more", text, len(files)-1-i)
+		}
+		text = longer
+	}
+	return text
 }

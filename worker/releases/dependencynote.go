@@ -35,7 +35,7 @@ func (in *Installer) dependencyNote(r *fsm.Release) string {
 	if current, ok := in.store.installed(folderOf(&v.current)); ok {
 		if lost := lostPackages(current, rec.Dir); len(lost) > 0 {
 			notes = append(notes, fmt.Sprintf("this release lacks %s, which release %d got after its install, "+
-				"as by `botnode exec`", someOf(lost), v.current.Number))
+				"as by `botnode exec`", SomeOf(lost), v.current.Number))
 		}
 	}
 	if hasReinstalled := r.Reinstall == r.ID; len(notes) > 0 && !hasReinstalled {
