@@ -74,6 +74,7 @@ func TestScriptsAndPagesFitUsersOfSetup(t *testing.T) {
 		"worker/addon/discordjs/*.cjs", "worker/addon/discordpy/botnode_addon/*.py", "admin/console/page/*.js",
 		"README.md", "docs/any-language.md", "docs/errors.md", "docs/large-bots.md", "docs/monitoring.md",
 		"docs/troubleshooting.md", "docs/workers.md",
+		"docs/setup.md", "docs/deploy.md", "docs/day-to-day.md", "docs/machines.md", "docs/files.md", "docs/project.md",
 	} {
 		paths, _ := filepath.Glob("../../../" + pattern)
 		if len(paths) == 0 {
