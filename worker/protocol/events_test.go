@@ -89,7 +89,7 @@ func TestWhichEventsRunAgain(t *testing.T) {
 		events := runningEvents(1, Event{stream: &Stream{}, nextPing: 1, rerun: rerun{stage: tc.stage}})
 		p := rerunPolicy{
 			runsEventsOnce: tc.setting == link.RerunsNever, rerunsAlways: tc.setting == link.RerunsAlways,
-			addonReportsRuns: true, releaseInDoubt: tc.onTrial, shutdown: &tc.shutdown,
+			addonReportsRuns: true, rerunsCause: tc.onTrial, shutdown: &tc.shutdown,
 		}
 		lastRun := len(p.lastRuns(events)) == 1
 		suspect := len(p.suspects(events, 0)) == 1

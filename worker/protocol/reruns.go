@@ -85,7 +85,7 @@ func (c *WorkerCopy) handleRunReport(m link.Message) {
 		e.interaction.runWaitsForUser = true
 	}
 	// With reruns, an event that crashes a newly deployed release is to run again: see isLastRun.
-	crashesOnTrial := m.Exits && c.trial.releaseInDoubt && !c.runsEventsOnce()
+	crashesOnTrial := m.Exits && c.trial.rerunsCause && !c.runsEventsOnce()
 	reportsAtOnce := m.Op == link.OpFinal && !c.settings.KeepFinal && !crashesOnTrial
 	if reportsAtOnce && e.rerun.stage != runFinalAndReported {
 		e.rerun.raise(runFinalAndReported)
@@ -154,16 +154,16 @@ type rerunPolicy struct {
 	hasAllowance bool
 	// addonReportsRuns means that the add-on can say how far an event has got.
 	addonReportsRuns bool
-	// releaseInDoubt means that the copy runs a newly deployed release, which hasn't passed its trial.
-	releaseInDoubt bool
-	shutdown       *shutdown
+	// rerunsCause is as in trial.
+	rerunsCause bool
+	shutdown    *shutdown
 }
 
 func (c *WorkerCopy) rerunPolicy() rerunPolicy {
 	return rerunPolicy{
 		runsEventsOnce: c.runsEventsOnce(), rerunsAlways: c.settings.Reruns == link.RerunsAlways,
 		hasAllowance: c.allowance.proposed.Seq > 0, addonReportsRuns: c.addons.reportBeginsAndLogouts(),
-		releaseInDoubt: c.trial.releaseInDoubt, shutdown: &c.shutdown,
+		rerunsCause: c.trial.rerunsCause, shutdown: &c.shutdown,
 	}
 }
 
@@ -189,7 +189,7 @@ func (p rerunPolicy) isLastRun(e *Event) bool {
 	}
 	// If a newly deployed release crashes while it is on trial, its events run again. If it keeps crashing, they run in
 	// the previous release, to which the cluster goes back.
-	crashedOnTrial := p.releaseInDoubt && p.shutdown.isUnplanned()
+	crashedOnTrial := p.rerunsCause && p.shutdown.isUnplanned()
 	if e.isFinal() && copyStops && !crashedOnTrial {
 		return true
 	}

@@ -14,8 +14,11 @@ const TrialTime = 5 * time.Minute
 // trial is what a copy knows about the trial of its release.
 type trial struct {
 	// releaseInDoubt means that the release is on trial, or was replaced without having passed. A crash is then blamed
-	// on the release. If events may run again, so does the one that has caused the crash.
+	// on the release.
 	releaseInDoubt bool
+	// rerunsCause means that the event which causes such a crash runs again, if events may. That isn't so in a release
+	// to which the cluster has gone back, or else one event would fail each earlier release that is still on trial.
+	rerunsCause bool
 	// isRolledBack means that the worker has gone back to an older release.
 	isRolledBack bool
 	// passedCall is the last proposal that the release has passed.
@@ -26,6 +29,8 @@ type trial struct {
 func (c *WorkerCopy) checkTrial(v *view) {
 	releases := &v.bot.Releases
 	c.trial.releaseInDoubt = releases.InDoubt(c.Release)
+	isFallback := releases.RolledBack != 0 && c.Release == releases.Current
+	c.trial.rerunsCause = c.trial.releaseInDoubt && !isFallback
 	c.trial.isRolledBack = c.Release > releases.Current
 	passed := c.status.state == fsm.CopyActive && c.status.hasServedFor(TrialTime, c.now()) && !c.isBlocked()
 	if passed && releases.OnTrial(c.Release) && !v.bot.IsRolling() && c.host.committed(c.trial.passedCall) {

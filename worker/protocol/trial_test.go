@@ -43,6 +43,30 @@ func TestCrashLeavesItsEventToTheFix(t *testing.T) {
 	}
 }
 
+func TestOneEventFailsOnlyOneRelease(t *testing.T) {
+	r, c := newTrial()
+	c.finish(1, 0)
+	r.deploy(2)
+	r.run(time.Second)
+	r.exit(c)
+	r.run(time.Second)
+	r.exit(r.started[len(r.started)-1]) // release 2 fails to start, and release 1 is on trial again
+	r.run(5 * time.Second)
+	c = r.serve()
+	r.run(time.Second)
+	if c.Release != 1 || !c.trial.releaseInDoubt {
+		t.Fatalf("release %d serves, with %+v", c.Release, c.trial)
+	}
+	c.addons.knowBeginsAndLogouts = true
+	c.events.running = 1
+	c.events.add(&Event{Entry: &fsm.Entry{Pos: 2}, stream: c.connections.streams[0], state: eventRunning})
+	c.Handle(nil, link.Message{Op: link.OpError, Event: 2})
+	r.exit(c)
+	if !c.rerunPolicy().isLastRun(c.events.all[0]) {
+		t.Error("the event runs again")
+	}
+}
+
 func TestBlockedCopyDoesNotPassItsTrial(t *testing.T) {
 	for _, blocked := range []bool{false, true} {
 		r, c := newTrial()
