@@ -129,7 +129,7 @@ func (p *printer) warnOfOverlap(unsafe string) {
 
 func unsafeOverlapText(unsafe string) string {
 	return "the program " + string(visible(unsafe)) + ", so with worker_overlap the old and the new process can " +
-		"overwrite each other's data: remove that flag from the nodes"
+		"overwrite each other's data: run `botnode config set worker_overlap=false`"
 }
 
 // stepText says how far a restart has got.

@@ -292,7 +292,7 @@ func TestUnsafeSecondProcessIsAProblem(t *testing.T) {
 				b.commit(&fsm.ReportFindings{ConsumerRef: theWorker, ID: tc.copy, Findings: tc.findings})
 				if tc.hazard == fsm.HazardNone {
 					b.run("worker status", 0, "can overwrite each other's data")
-					b.run("worker restart --timeout 1s", 3, "note: the program .* remove that flag")
+					b.run("worker restart --timeout 1s", 3, "note: the program .* worker_overlap=false")
 				}
 				b.run("status --json", 0, tc.want, "reads its database at each use", `"health": "ok"`)
 			})

@@ -41,6 +41,8 @@ type Exec struct {
 	Begin func(context.Context) error
 	// Started is called when the command has started.
 	Started func(Processes)
+	// End is as Place.EndExec.
+	End func(why error)
 }
 
 // ExecResult says how the command of an Exec has ended.
@@ -61,7 +63,7 @@ func (s *Supervisor) Exec(ctx, stop context.Context, e Exec) (ExecResult, error)
 	defer context.AfterFunc(ctx, p.kill)()
 	defer context.AfterFunc(stop, p.stop)()
 
-	at := &Place{Release: e.Release, Files: e.Files, IsExec: true}
+	at := &Place{Release: e.Release, Files: e.Files, IsExec: true, EndExec: e.End}
 	run, err := s.prepare(p.stopping, at)
 	defer func() { run.Close(ctx, p.exitCode != 0) }()
 	if err = cmp.Or(err, s.addons.write()); err == nil {

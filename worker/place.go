@@ -45,6 +45,8 @@ type Place struct {
 	Overlap bool
 	// IsExec says that the place is for an operator's command, which may share it with a copy.
 	IsExec bool
+	// EndExec ends that command, and tells its user why. It doesn't wait, and may be nil.
+	EndExec func(why error)
 	// Hide removes the program's own secrets from the lines that say why the copy has ended. May be nil.
 	Hide func(string) string
 	// Output takes each line that the copy prints, even a blank one, and never waits. May be nil.
@@ -92,7 +94,6 @@ func (EmptyRun) Close(context.Context, bool) {}
 
 // prepare has the keeper open the place of a copy. The caller closes the result, even after an error.
 func (s *Supervisor) prepare(ctx context.Context, at *Place) (_ Run, err error) {
-	at.Overlap = s.nodes[0].inForce.Load().Overlap // a supervisor with a keeper has only its own node
 	if s.o.Dir != "" {
 		// The links are resolved now, so that a copy stays in its folder if somebody points a link at newer code.
 		if at.Dir, err = filepath.EvalSymlinks(s.o.Dir); err != nil {
@@ -103,5 +104,6 @@ func (s *Supervisor) prepare(ctx context.Context, at *Place) (_ Run, err error) 
 	if s.o.Keeper == nil {
 		return EmptyRun{}, nil
 	}
+	at.Overlap = s.nodes[0].inForce.Load().Overlap // a supervisor with a keeper has only its own node
 	return s.o.Keeper.Open(ctx, at)
 }

@@ -146,6 +146,7 @@ func (x *run) launch(e worker.Exec) (worker.ExecResult, error) {
 	e.Key, revoke = x.r.o.NewKey(x.stopped, x.r.o.Bot)
 	defer revoke()
 	e.Begin = x.begin
+	e.End = x.stop
 	e.Output = func(l worker.Line) {
 		x.output.add(l.Stream, []byte(l.Text+"\n"))
 		x.r.keep(botlog.Line{Kind: l.Stream, PID: l.PID, Release: e.Release, Text: l.Text})

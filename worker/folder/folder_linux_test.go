@@ -179,6 +179,27 @@ func TestOverlapChangesWhileTheNodeRuns(t *testing.T) {
 	b.has(dir, "bot.js=2 .env=e")
 }
 
+func TestTheFirstCopyWithAnOverlapEndsAnEarlierExec(t *testing.T) {
+	b := newBed(t, "bot.js=0 .env=e")
+	b.deploy("bot.js=1")
+	_, end := b.start()
+	at := b.place()
+	at.IsExec = true
+	told := make(chan error, 1)
+	at.EndExec = func(why error) { told <- why }
+	exec, err := b.folder.Open(b.Context(), at)
+	b.must(err)
+	end()
+	go func() {
+		<-told
+		exec.Close(b.Context(), true)
+	}()
+
+	b.settings.Overlap = true
+	dir, _ := b.start()
+	b.has(dir, "bot.js=1 .env@=e")
+}
+
 // worker/botfiles tests a crash at each step of a move.
 func TestTheNodesNextStartBringsTheFilesHome(t *testing.T) {
 	for name, acceptsDeploys := range map[string]bool{"with deploys": true, "without": false} {

@@ -2,6 +2,7 @@ package folder
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -115,6 +116,9 @@ func (f *Folder) awaitTurn(ctx context.Context, at *worker.Place) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
+		if at.Overlap && !at.IsExec {
+			f.endExecs()
+		}
 		ended := f.ended
 		f.mu.Unlock()
 		select {
@@ -124,6 +128,18 @@ func (f *Folder) awaitTurn(ctx context.Context, at *worker.Place) error {
 		f.mu.Lock()
 	}
 	return f.replication.AwaitEnd(ctx)
+}
+
+// errOverlapBegins ends an exec that has the bot's files themselves, while a copy with an overlap needs links to them.
+var errOverlapBegins = errors.New("the bot starts with worker_overlap, which needs its files elsewhere")
+
+// endExecs keeps a forgotten shell from holding up the bot's start.
+func (f *Folder) endExecs() {
+	for _, r := range f.runs {
+		if r.at.EndExec != nil {
+			r.at.EndExec(errOverlapBegins)
+		}
+	}
 }
 
 // mayJoin reports whether a program may start beside those that are running. Unless releases may meet, it may if all of

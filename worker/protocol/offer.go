@@ -162,7 +162,7 @@ func (o *offerer) follow(state *fsm.State) {
 	o.followSettings(consumer)
 	active, hasActive := consumer.Active()
 	if hasActive && o.supervisor.runs(&active) && active.Parent == 0 {
-		o.reportHazard(state, &active) // the copy may have started before the cluster's rules had hazards
+		o.reportHazard(state, &active) // its overlap may have ended, or it has started under rules without hazards
 	}
 	if hasActive && active.ID != o.lastActive {
 		o.lastActive = active.ID

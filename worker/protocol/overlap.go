@@ -14,16 +14,22 @@ import (
 // that has a standby, even without overlap. And only the hazard keeps the state from stopping a copy again and again in
 // order to move it to a preferred node.
 
-// reportHazard proposes the hazard of a copy that has none yet, and reports whether the state has the hazard. No copy
-// is started before its hazard is recorded, because its successor would otherwise not wait for its end.
+// reportHazard proposes the hazard of a copy that has none yet or has lost its overlap, and reports whether the state
+// has the hazard. No copy is started before its hazard is recorded, because its successor would otherwise not wait for
+// its end.
 func (o *offerer) reportHazard(state *fsm.State, record *fsm.Copy) (recorded bool) {
 	s := o.supervisor
-	if record.Hazard != (fsm.Hazard{}) || !state.Allows(fsm.KindReportHazard) {
-		return true
+	overlaps := o.settings.Overlap
+	if i := slices.IndexFunc(s.copies, func(c *WorkerCopy) bool { return c.ID == record.ID }); i >= 0 {
+		overlaps = s.copies[i].settings.Overlap
 	}
 	hazard := fsm.Hazard{Level: fsm.HazardExclusive, Why: "worker_overlap is off"}
-	if o.settings.Overlap {
+	if overlaps {
 		hazard = fsm.Hazard{Level: fsm.HazardNone, Why: "worker_overlap is on"}
+	}
+	isRecorded := record.Hazard != fsm.Hazard{} && record.Hazard.Level >= hazard.Level
+	if isRecorded || !state.Allows(fsm.KindReportHazard) {
+		return true
 	}
 	if s.host.committed(o.hazardCall) {
 		o.hazardCall = s.host.propose(&fsm.ReportHazard{ConsumerRef: o.ref, ID: record.ID, Hazard: hazard})

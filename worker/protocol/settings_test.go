@@ -55,3 +55,25 @@ func TestOfferFromBeforeAChangeIsNotStarted(t *testing.T) {
 		t.Errorf("%d starts, %d crashes, active: %+v", len(r.started), r.worker().Crashes, active)
 	}
 }
+
+func TestOverlapEndsWithoutARestart(t *testing.T) {
+	for name, standby := range map[string]bool{"alone": false, "with a standby": true} {
+		t.Run(name, func(t *testing.T) {
+			r := newRigWith(link.Settings{Overlap: true, Standby: standby, QuietTimeoutMS: 120_000})
+			c := r.serve()
+			r.configure(t, `"worker_overlap":"false"`)
+			r.run(time.Second)
+			if active, _ := r.worker().Active(); active.Overlaps() {
+				t.Errorf("the state lets a successor start beside %+v", active)
+			}
+			if wait := longestQuietWait(fsm.DefaultWait, &c.settings); wait != 2*time.Minute {
+				t.Errorf("a restart waits %v for open menus", wait)
+			}
+			r.configure(t, "")
+			r.run(time.Second)
+			if c.settings.Overlap {
+				t.Error("the copy has its overlap back, but the state would stop it before its successor starts")
+			}
+		})
+	}
+}
