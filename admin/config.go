@@ -20,6 +20,7 @@ import (
 
 func getConfig(q *request) error {
 	var out api.BotConfig
+	q.catchUp() // or a `config set` that follows another could find nothing to change
 	var err error
 	verr := q.view(func(b *fsm.Bot) {
 		out.Bot = b.Name
@@ -31,6 +32,16 @@ func getConfig(q *request) error {
 	}
 	q.w.Header().Set("ETag", `"`+strconv.FormatUint(out.Revision, 10)+`"`)
 	return q.json(out)
+}
+
+// catchUp waits until the node has applied all that is committed. A node without a leader goes on with what it has.
+func (q *request) catchUp() {
+	if q.state.Freshness().Stale {
+		return
+	}
+	ctx, cancel := context.WithTimeout(q.Context(), syncTimeout)
+	defer cancel()
+	_ = q.state.Sync(ctx)
 }
 
 // putConfig replaces a bot's configuration. The request has to name the revision that it replaces, in the body or in
@@ -58,6 +69,9 @@ func putConfig(q *request) error {
 	if err := q.mayConfigure(bot, b.Config); err != nil {
 		return err
 	}
+	if b.Config, err = q.withOmittedKeys(bot, b.Config); err != nil {
+		return err
+	}
 	ctx, cancel := q.command()
 	defer cancel()
 	rev, err := q.configure(ctx, bot, b.Revision, b.Config)
@@ -65,6 +79,35 @@ func putConfig(q *request) error {
 		return err
 	}
 	return q.json(map[string]any{"bot": bot, "revision": rev})
+}
+
+// keysUnknownToOlderClients are left out by the command line of earlier versions, whatever it was asked to change.
+var keysUnknownToOlderClients = []string{
+	"worker_settings", "alert_error_text", "interrupted_notice", "dead_menu_notice",
+}
+
+// withOmittedKeys adds the stored values of those keys to a configuration that lacks them. A client removes one with
+// null.
+func (q *request) withOmittedKeys(bot string, config json.RawMessage) (json.RawMessage, error) {
+	var next, stored map[string]json.RawMessage
+	if json.Unmarshal(config, &next) != nil || next == nil {
+		return config, nil //nolint:nilerr // configure says what is wrong with it
+	}
+	q.catchUp()
+	var now fsm.Config
+	if err := q.viewBot(bot, func(b *fsm.Bot) { now = b.Config }); err != nil {
+		return nil, err
+	}
+	text, err := json.Marshal(now)
+	if err = errors.Join(err, json.Unmarshal(text, &stored)); err != nil {
+		return nil, err
+	}
+	for _, key := range keysUnknownToOlderClients {
+		if _, isGiven := next[key]; !isGiven && stored[key] != nil {
+			next[key] = stored[key]
+		}
+	}
+	return json.Marshal(next)
 }
 
 // mayConfigure requires the admin right for a configuration that changes the API address, because

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -387,10 +388,33 @@ func (a configCommands) configure(
 	if err != nil || next == nil {
 		return err
 	}
+	if next, err = withRemovals(now.Config, next); err != nil {
+		return err
+	}
 	rev, err := client.Configure(ctx, now.Revision, next)
 	if err != nil {
 		return err
 	}
 	a.printf("bot %s is at configuration revision %d\n", now.Bot, rev)
 	return nil
+}
+
+// withRemovals gives the configuration next a null for each key that it removes from now, since a node keeps some keys
+// that are only left out. A key that this version doesn't know stays left out.
+func withRemovals(now, next json.RawMessage) (json.RawMessage, error) {
+	known, err := decodeConfig(now)
+	if err != nil {
+		return nil, err
+	}
+	var before, after map[string]json.RawMessage
+	text, err := json.Marshal(known)
+	if err = errors.Join(err, json.Unmarshal(text, &before), json.Unmarshal(next, &after)); err != nil {
+		return nil, err
+	}
+	for key := range before {
+		if after[key] == nil {
+			after[key] = json.RawMessage("null")
+		}
+	}
+	return json.Marshal(after)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -214,6 +215,9 @@ func selectSettings(all []api.Setting, keys []string) (selected []api.Setting) {
 	return selected
 }
 
+// widestValue keeps a long value, such as a list of intents, from making all rows of a table too wide.
+const widestValue = 40
+
 func (a configCommands) showSettings(all []api.Setting) {
 	t := newTable(a.style, "key", "value", "from")
 	defaults := startFlags()
@@ -232,7 +236,12 @@ func (a configCommands) showSettings(all []api.Setting) {
 		if s.Running != "" {
 			from += "; the running bot has " + s.Running + " until `botnode restart`"
 		}
-		t.add(s.Key, s.Value, from)
+		value := s.Value
+		if len(all) > 1 && utf8.RuneCountInString(value) > widestValue {
+			value = fmt.Sprintf("%.*s...", widestValue, value)
+			from += "; `botnode config get " + s.Key + "` shows all"
+		}
+		t.add(s.Key, value, from)
 	}
 	a.printf("%s", t)
 }

@@ -144,6 +144,11 @@ func TestOverlapAndStandbyAreTurnedOnAndOff(t *testing.T) {
 		c.Must(c.Request(http.MethodGet, "mike", "/v1/config", nil, &now))
 		now.Config = []byte(`{"worker_settings":{"worker_reruns":"twice"}}`)
 		c.Wants("PUT", 0, 0, fmt.Sprint(c.Request(http.MethodPut, "mike", "/v1/config", now, nil)), "must be auto")
+		now.Config = []byte(`{"max_attempts":10}`) // as from a command line that doesn't know the settings
+		c.Must(c.Request(http.MethodPut, "mike", "/v1/config", now, nil))
+		c.matches("mike", `worker_overlap +false +the bot's`, "config", "get")
+		c.OK("mike", "config", "set", "worker_overlap=default", "standby=default")
+		c.lacks(c.OK("mike", "config", "show"), "worker_overlap: false")
 		c.OK("mike", "files", "add", "data")
 		c.Refused("mike", 1, []string{"replicated files"}, "config", "set", "standby=true")
 	})
