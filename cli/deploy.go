@@ -131,6 +131,7 @@ func (a deployCommands) deploy() *cobra.Command {
 		r.warnOfOverlap(r.before.Worker.OverlapUnsafe)
 		o.Install, o.Build = r.shellCommands(fs)
 		plan := deployPlan{printer: n.printer, answers: a.answers(), list: &r.list, options: &o}
+		plan.isProjectsCluster = a.isForSetup || a.target.botFolder != ""
 		if fs.Changed("secrets") {
 			plan.sendsSecrets = secrets
 		}

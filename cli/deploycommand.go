@@ -3,6 +3,7 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -21,7 +22,9 @@ const hintNewerRules = "upgrade all nodes, as with `botnode setup --upgrade`, an
 // file. A file above dir may be a stranger's, so it counts only if the cluster was found by it.
 func (a deployCommands) projectCommand(dir string) (*[]string, error) {
 	file, err := project.Find(dir)
-	if errors.Is(err, project.ErrNoFile) {
+	_, ownErr := os.Lstat(filepath.Join(dir, project.FileName))
+	isStrangers := ownErr != nil && a.target.botFolder == ""
+	if errors.Is(err, project.ErrNoFile) || (err != nil && isStrangers) {
 		return nil, nil //nolint:nilnil // the release keeps the current command
 	}
 	if err != nil {
@@ -40,6 +43,11 @@ func (a deployCommands) projectCommand(dir string) (*[]string, error) {
 // deploy, and else leaves out the command, which an older node wouldn't accept.
 func (p *deployPlan) fitTo(base *api.ReleaseSums) error {
 	o := p.options
+	if p.mayBeAnotherCluster(base) {
+		o.Command = nil
+		p.warnf("the nodes keep their own command, which isn't that of %s, since this may be another cluster than "+
+			"the project's; to change that, deploy once without --http and a token of your own\n", project.FileName)
+	}
 	if base.Rules >= fsm.RulesReleaseCommand {
 		p.tellOfCommand(base.Command)
 		return nil
@@ -61,6 +69,14 @@ func (p *deployPlan) fitTo(base *api.ReleaseSums) error {
 	}
 	err := fmt.Errorf(tooOld, errs.ErrRefused, "the new command in "+project.FileName, fsm.RulesReleaseCommand)
 	return errs.WithHint(err, hintNewerRules+"; or have `botnode setup` restart the nodes with that command")
+}
+
+// mayBeAnotherCluster reports whether the project's command would replace one that the nodes were given on purpose, as
+// those of a staging cluster may be. A cluster whose release has a command follows a project file already.
+func (p *deployPlan) mayBeAnotherCluster(base *api.ReleaseSums) bool {
+	command := wordsOf(p.options.Command)
+	runsOwnCommand := len(base.Command) > 0 && findRelease(p.list, p.list.Current).Command == nil
+	return !p.isProjectsCluster && runsOwnCommand && len(command) > 0 && !slices.Equal(command, base.Command)
 }
 
 // tellOfCommand says if the deploy changes the bot's command. It doesn't quote the one that runs now, which may have a

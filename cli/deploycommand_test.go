@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"io"
 	"net/http"
 	"os"
@@ -11,7 +12,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/project"
 )
 
@@ -63,6 +66,18 @@ func TestDeployTakesTheProjectsCommand(t *testing.T) {
 	})
 }
 
+func TestAnotherClusterKeepsItsOwnCommand(t *testing.T) {
+	onDeployBed(t, func(b *deployBed) {
+		b.nameCommand("[node, bot.js, --config, production.json]")
+		b.during(b.serves(1, 0), "deploy "+b.dir, 0, "keep their own command")
+		b.wantCommand("")
+
+		b.nameCommand("no list")
+		writeInto(b.T, b.dir, "below/bot.js=1")
+		b.during(b.serves(2, 1), "deploy "+b.dir+"/below", 0, "^sending")
+	})
+}
+
 func TestLaterDeploysKeepTheReinstallOfTheCurrentRelease(t *testing.T) {
 	onDeployBed(t, func(b *deployBed) {
 		deploy := "deploy " + b.dir
@@ -88,8 +103,12 @@ func onHeldDeployBed(t *testing.T, test func(*deployBed)) {
 func TestHeldRulesRefuseANewCommand(t *testing.T) {
 	onHeldDeployBed(t, func(b *deployBed) {
 		deploy := "deploy " + b.dir
-		b.nameCommand("[node, main.js]")
-		b.run(deploy, 1, "nothing was changed", "new command", "upgrade finalize")
+		plan := deployPlan{isProjectsCluster: true, list: new(api.ReleaseList)}
+		plan.options = &api.DeployOptions{Command: &[]string{"node", "main.js"}}
+		err := plan.fitTo(&api.ReleaseSums{Command: []string{"node", "bot.js"}, Rules: fsm.RulesReleaseCommand - 1})
+		if !errors.Is(err, errs.ErrRefused) || !strings.Contains(err.Error(), "new command") {
+			t.Errorf("a new command: %v", err)
+		}
 		b.nameCommand("[node, bot.js]")
 		b.run(deploy+" --reinstall", 1, "--reinstall needs", "upgrade finalize")
 		b.during(b.serves(1, 0), deploy, 0, "release 1 serves")

@@ -28,6 +28,8 @@ type deployPlan struct {
 	options *api.DeployOptions
 	// sendsSecrets is the value of --secrets, or nil if that flag wasn't given.
 	sendsSecrets *bool
+	// isProjectsCluster says that the cluster was found by the project file.
+	isProjectsCluster bool
 
 	secrets []string // the files to put among the replicated files
 	offered []string // the files that the user was told of as possible secrets

@@ -29,6 +29,8 @@ type caller struct {
 	flags   func() *pflag.FlagSet // the global flags
 	http    *http.Client
 	target  target // set when the command begins
+	// isForSetup marks a deploy that `botnode setup` runs.
+	isForSetup bool
 }
 
 // client returns a client for a target. The client lasts until release is called.

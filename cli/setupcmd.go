@@ -227,6 +227,7 @@ func (a *app) deployThrough(ctx context.Context, c *api.Client, flags []string, 
 	}, a.env)
 	inner := newApp(o)
 	inner.http = c.HTTP
+	inner.isForSetup = true
 	return inner.root.ExecuteContext(ctx)
 }
 

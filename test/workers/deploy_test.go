@@ -140,11 +140,12 @@ func TestTheCommandComesAndGoesWithItsRelease(t *testing.T) {
 		t.Skip("long form: the bot starts five times")
 	}
 	p := newProject(t)
-	p.deploy("one") // without a project file, so with the nodes' own command
-	p.serving()
 	name := func(entry string) {
 		p.write("botnode-project.yaml", "id: abcdefgh\nhosts: [a]\ncommand: [node, "+entry+"]\n")
 	}
+	name("bot.js")
+	p.deploy("one")
+	p.serving()
 	name("main.js")
 	p.fails("two", exitInstall, "can't open file 'main.js'")
 	if w := p.awaitWorker("the worker is known", func(api.Worker) bool { return true }); w.Crashes != 0 {
