@@ -60,7 +60,7 @@ func WebhookSecret(address string) (token string, err error) {
 		_, token, _ = strings.Cut(rest, "/")
 	}
 	if token == "" {
-		return "", errors.New("expected a URL like https://discord.com/api/webhooks/ID/TOKEN: " +
+		return "", errors.New("expected a URL like https://discord.com/api/webhooks/ID/TOKEN, with https: " +
 			"copy it from the channel's settings, under Integrations")
 	}
 	return token, nil

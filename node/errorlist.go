@@ -1,6 +1,7 @@
 package node
 
 import (
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/outbound"
 	"github.com/botnode/botnode/internal/story"
 	"github.com/botnode/botnode/node/alert"
@@ -38,6 +39,6 @@ func (n *Node) newAlerter() *alert.Alerter {
 	settings.DisableKeepAlives = true // nothing would close idle connections
 	return &alert.Alerter{
 		Options: n.o.Alerts, State: n.Replica, Status: n.Status, Log: n.log,
-		Transport: outbound.NewTransport(settings),
+		Transport: outbound.NewTransport(settings), Tell: func(p api.Problem) { n.Tell("", p) },
 	}
 }

@@ -43,6 +43,8 @@ type Alerter struct {
 	Status    func(context.Context) (api.Status, error)
 	Transport http.RoundTripper
 	Log       *zap.Logger
+	// Tell shows a problem in the status, or clears it if it has no message.
+	Tell func(api.Problem)
 
 	webhooks map[string]*webhook // by URL
 	errorsAt time.Time           // the earliest time of the next message about errors
@@ -52,6 +54,7 @@ type Alerter struct {
 type webhook struct {
 	url     string
 	retryAt time.Time // the earliest time of the next message
+	failure error     // of the last message
 	told    []string  // the symptoms that were sent since the cluster was last ok
 	changed time.Time // since when the health has differed from what was sent; zero if it doesn't
 	wasOK   bool      // whether the health was ok at that time
@@ -61,6 +64,7 @@ type webhook struct {
 func (a *Alerter) Run(ctx context.Context) {
 	pause.Every(ctx, lookEvery, func(now time.Time) {
 		byBot := a.followSettings()
+		defer a.tellOfFailure(now)
 		if len(a.webhooks) == 0 {
 			return
 		}
@@ -164,10 +168,24 @@ func (a *Alerter) send(ctx context.Context, to *webhook, content string) bool {
 		return false
 	}
 	wait, err := a.post(ctx, to.url, content)
+	to.failure = err
 	if err != nil && ctx.Err() == nil {
 		to.retryAt = time.Now().Add(wait)
 		a.Log.Warn("can't send an alert to the webhook; will retry",
 			zap.String("code", "alert_failed"), zap.Duration("after", wait), zap.Error(err))
 	}
 	return err == nil
+}
+
+// tellOfFailure keeps a failed alert in the status, until it is sent or isn't tried any more.
+func (a *Alerter) tellOfFailure(now time.Time) {
+	problem := api.Problem{
+		Code: "alert_failed", Hint: "check the webhook, or give a new URL to `botnode config set alert_webhook`",
+	}
+	for _, to := range a.webhooks {
+		if to.failure != nil && now.Before(to.retryAt.Add(lookEvery)) {
+			problem.Message = "an alert couldn't be sent to the webhook: " + to.failure.Error()
+		}
+	}
+	a.Tell(problem)
 }

@@ -354,7 +354,7 @@ func silent(bots []api.Bot) bool {
 // advisoryCodes are the codes of the problems that leave a cluster's health ok.
 var advisoryCodes = []string{
 	"few_voters", "insecure", "node_draining", "shards_disconnected", "placement_unknown_node",
-	"shards_growing", "intents_differ", "config_differs", "flags_differ",
+	"shards_growing", "intents_differ", "config_differs", "flags_differ", "alert_failed",
 	"rules_held", "rules_not_held", "caches_differ", "requests_rate_limited",
 	"worker_overlap_unsafe", "worker_standby_unsafe", "worker_standby_database",
 	"worker_not_deployed", "worker_rolled_back", "worker_state_files", "worker_code_differs",

@@ -139,6 +139,7 @@ func TestAlerts(t *testing.T) {
 		}
 		c.waitErrors("joe", 300)
 		c.OK("joe", "dead-letter", "drop", "--all")
+		c.matches("mike", "an alert couldn't be sent", "status")
 		next("6 new errors", "errorlist_test.go:")
 		first := c.Leader()
 		c.Wants("the log", 0, 0, c.Nodes[first].Proc.Log(), "alert_failed")
