@@ -29,3 +29,22 @@ func TestWhatCodeWritesIsProposedUnlessItIsATest(t *testing.T) {
 		}
 	}
 }
+
+func TestAFileThatIsWrittenThroughAVariableIsProposed(t *testing.T) {
+	for text, want := range map[string][]string{
+		"const FILE = path.join(__dirname, '..', 'warns.json');\nfs.writeFileSync(FILE, x)": {"warns.json"},
+		"const FILE = `${__dirname}/../warns.json`\nawait writeFile(FILE, x)":               {"warns.json"},
+		"FILE = 'warns.json'\nwith open(FILE, 'w') as f:":                                   {"warns.json"},
+		"file = Path(__file__).parent / 'own.json'\nfile.write_text(x)":                     {"src/own.json"},
+		"const FILE = './warns.json';\nfs.readFileSync(FILE); fs.writeFileSync(other, x)":   nil,
+		"const FILE = path.join(folder, 'own.json');\nfs.writeFileSync(FILE, x)":            nil,
+	} {
+		code := fileset.Changes{}
+		for name, text := range map[string]string{"src/contest.js": text, "warns.json": "{}", "src/own.json": "{}"} {
+			code[name] = &fileset.File{Path: name, Contents: fileset.Of([]byte(text))}
+		}
+		if got := proposeData(nil, fileset.Set{}.With(code), nil); !slices.Equal(got, want) {
+			t.Errorf("%s: got %q, want %q", text, got, want)
+		}
+	}
+}
