@@ -48,7 +48,10 @@ func (r *rollout) explainEnvFile(ctx context.Context, plan *deployPlan) (explain
 	}
 	// No route shows a variable's value, so nobody can tell here whether these have changed.
 	variables := slices.DeleteFunc(entries.Names(), func(name string) bool { return !hasVariable(&env, name) })
-	if len(variables) > 0 {
+	if len(variables) > 0 && isReplicated {
+		what, cure := overriddenText(variables, r.localEnvFile())
+		r.warnf("%s\n", visible(r.withProgramName(what+"; "+cure)))
+	} else if len(variables) > 0 {
 		r.warnf("the bot has %s from `botnode env`, not from .env; after a change there, run `botnode env import %s`\n",
 			visible(strings.Join(variables, ", ")), visible(r.localEnvFile()))
 	}

@@ -91,7 +91,7 @@ func (p *Process) openWorker() (err error) {
 	o.Logger = p.node.Logger().Named("worker")
 	o.Hide = p.node.HideOutput
 	if hideOwn := p.o.Worker.Hide; hideOwn != nil {
-		o.Hide = func(line string) string { return p.node.HideOutput(hideOwn(line)) }
+		o.Hide = func(line string) string { return hideOwn(p.node.HideOutput(line)) }
 	}
 	if err := p.openFolder(&o); err != nil {
 		return err

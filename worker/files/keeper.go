@@ -138,7 +138,15 @@ func (k *Keeper) open(ctx context.Context, at *worker.Place) (*run, error) {
 	}
 	k.current.Store(f)
 	go f.serve(k.ctx)
-	return r, f.begin(ctx, r)
+	if err := f.begin(ctx, r); err != nil {
+		return r, err
+	}
+	// The node hides the values of a .env once it has applied the cut with that file, and the program may print one at
+	// once. Without contact the program is paused anyway.
+	syncing, cancel := context.WithTimeout(ctx, proposeTimeout)
+	defer cancel()
+	_ = k.o.Cluster.Sync(syncing)
+	return r, nil
 }
 
 // newFolder checks that this node can replicate the paths, and returns a folder for them.
