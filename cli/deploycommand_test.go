@@ -149,7 +149,7 @@ func (h olderHost) RoundTrip(r *http.Request) (*http.Response, error) {
 
 func TestDeployToAnOlderNode(t *testing.T) {
 	onHeldDeployBed(t, func(b *deployBed) {
-		b.deployHost.Host = olderHost{b.deployHost.Host}
+		b.Host = olderHost{b.Host}
 		deploy := "deploy " + b.dir
 		b.nameCommand("[node, main.js]")
 		b.during(b.serves(1, 0), deploy, 0, "nodes keep the command", "1 serves on joe after")

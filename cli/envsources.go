@@ -91,6 +91,7 @@ func (a envCommands) tellOfEnvFile(ctx context.Context, client *api.Client, chan
 	unset := slices.DeleteFunc(env.File, func(name string) bool { return !slices.Contains(change.Unset, name) })
 	if len(unset) > 0 {
 		a.warnf("a bot that reads the replicated .env now gets %s from there, which may be an older value; "+
-			"to change or remove it, edit the file, and run `botnode files put .env`\n", visible(strings.Join(unset, ", ")))
+			"to change or remove it, edit the file, and run `botnode files put .env`\n",
+			visible(strings.Join(unset, ", ")))
 	}
 }

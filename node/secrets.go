@@ -81,7 +81,7 @@ func (n *Node) readEnvSecrets() <-chan struct{} {
 		var env fsm.Env
 		var files fileset.Set
 		var webhook string
-		_, _ = n.Replica.Bot(bot.Name, func(b *fsm.Bot) { // a bot that is gone has no values
+		_, _ = n.Bot(bot.Name, func(b *fsm.Bot) { // a bot that is gone has no values
 			env = b.Env
 			files = b.Files.Set
 			webhook = b.AlertWebhook.URL

@@ -114,7 +114,7 @@ func workerGuards() []guard {
 		{
 			name: "workers/one-at-a-time", protects: "Without --worker-overlap a copy is gone before the next starts.",
 			file: "worker/protocol/overlap.go",
-			cut:  "if o.settings.Overlap {",
+			cut:  "if overlaps {",
 			with: "if true {",
 			test: "TestSuccessorStartsWhenTheOldProcessHasEnded",
 		},

@@ -243,7 +243,7 @@ func TestWrittenFilesStayThroughADeployAndARollback(t *testing.T) {
 	wait.Until(t, "the survey reports what the mover knows", func() (reported bool) {
 		b.view(func(bot *fsm.Bot) {
 			n, _ := bot.WorkerNode(b.cluster.Self())
-			reported = slices.Equal(n.Folder.StateFiles, []string{"new.txt", "warns.json"})
+			reported = slices.Equal(n.StateFiles, []string{"new.txt", "warns.json"})
 		})
 		return reported
 	})

@@ -62,8 +62,8 @@ const (
 	OpBeat  = "beat"  // both ways, every BeatMS: the sender is alive. The node's beat says whether copies may run
 )
 
-// OpSettings, from the node to a supervisor, has the Settings that are in force from now on: those of its hello, with
-// the bot's replicated settings in their place. It is sent only if the bot has such settings, or has had them.
+// OpSettings tells a supervisor the Settings that are in force from now on: those of its hello, with the bot's
+// replicated settings in their place. The node sends it only if the bot has such settings, or has had them.
 const OpSettings = "settings"
 
 // OpOutput is the only message on a link at PathOutput after the welcome. The supervisor's has Lines. The node answers
