@@ -115,7 +115,7 @@ func workerGuards() []guard {
 			name: "workers/one-at-a-time", protects: "Without --worker-overlap a copy is gone before the next starts.",
 			file: "worker/protocol/overlap.go",
 			cut:  "if overlaps {",
-			with: "if true {",
+			with: "if true || overlaps {",
 			test: "TestSuccessorStartsWhenTheOldProcessHasEnded",
 		},
 		{

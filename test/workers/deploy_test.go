@@ -162,6 +162,6 @@ func TestTheCommandComesAndGoesWithItsRelease(t *testing.T) {
 	p.fails("four", exitStart, "release 3 serves")
 	p.serves("three")
 
-	p.Wants("rollback", 0, 0, p.run(0, "rollback", "1"), "command goes back to the one that each node")
+	p.Wants("rollback", 0, 0, p.run(0, "rollback", "1"), "command goes back to `node bot.js`")
 	p.serves("one")
 }
