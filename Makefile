@@ -24,7 +24,7 @@ PACKAGES = ./test/scenario ./test/integration ./test/manual ./test/chaos ./test/
 SQLITE = $(if $(wildcard /usr/include/sqlite3.h),-tags libsqlite3)
 
 # Packages run side by side, each on one thread: handing goroutines from thread to thread would take a quarter of the
-# time. The long form and the race detector run goroutines truly in parallel.
+# time. The long form runs goroutines truly in parallel.
 test:
 	GOMAXPROCS=1 $(TEST) $(SQLITE) -short -timeout 20m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) -parallel 4 $(PACKAGES)
 	@echo "What says 'long form' and names no command is run by: make test-long"
@@ -47,8 +47,11 @@ RACE = -race -gcflags=all=-dwarf=false $$(go list $(RACED) | grep -Ev '$(SERIAL)
 build-race:
 	CGO_ENABLED=1 go list -export -test $(RACE) >/dev/null
 
+# One thread for each package, because Go 1.26 gives all timers of a virtual clock one context of the race detector.
+# The detector crashes when two threads fire such timers at once (https://go.dev/issue/78156). It finds a race by the
+# missing order between two accesses, and so doesn't need them to be simultaneous.
 test-race:
-	CGO_ENABLED=1 $(TEST) -short -timeout 20m $(RACE)
+	GOMAXPROCS=1 CGO_ENABLED=1 $(TEST) -short -timeout 20m -p $$(getconf _NPROCESSORS_ONLN) -parallel 2 $(RACE)
 
 # From older versions to this one and back, node by node under load. It builds them from git's history.
 test-upgrade:
