@@ -73,33 +73,66 @@ func listFileSums(q *request) error {
 }
 
 func (r fileRoutes) get(q *request) error {
-	var set fileset.Set
+	var files fsm.Files
 	_, err := q.viewRecent(func(b *fsm.Bot) error {
-		set = b.Files.Set
+		files = b.Files
 		return nil
 	})
 	if err != nil {
 		return err
 	}
 	path := q.URL.Query().Get("path")
-	if set, err = filelist.Select(set, path); err != nil {
+	saved := q.URL.Query().Get("saved")
+	set, err := selectFiles(&files, saved, path)
+	if err != nil {
 		return err
 	}
-	r.log.Info("worker's files read by an operator", zap.String("path", path), zap.String("by", q.sender()))
+	r.log.Info("worker's files read by an operator",
+		zap.String("path", path), zap.String("saved", saved), zap.String("by", q.sender()))
 	q.w.Header().Set("Content-Type", "application/gzip")
 	q.w.Header().Set("Cache-Control", "no-store")
 	q.headerSent = true
 	return filetar.Write(snapshotWriter{q}, set, nil)
 }
 
+// selectFiles returns a path of the present files, or of the saved files with a name. Saved files need no path.
+func selectFiles(files *fsm.Files, savedName, path string) (fileset.Set, error) {
+	if savedName == "" {
+		return filelist.Select(files.Set, path)
+	}
+	saved, err := filelist.FindSaved(files, savedName)
+	if err != nil || path == "" {
+		return saved.Set, err
+	}
+	return filelist.Select(saved.Set, path)
+}
+
+// pathsToReplace returns the paths whose files a put replaces as a whole.
+func (q *request) pathsToReplace() ([]string, error) {
+	paths := q.URL.Query()["replace"]
+	if len(paths) == 0 {
+		return nil, nil
+	}
+	for _, path := range paths {
+		if err := fileset.CheckPath(path); err != nil {
+			return nil, fmt.Errorf("%w: replace: %w", errs.ErrBadRequest, err)
+		}
+	}
+	return fileset.Roots(paths), q.needsRules(fsm.KindAgeSavedFiles, "`botnode files restore`")
+}
+
 func (r fileRoutes) put(q *request) error {
-	if err := q.onlyParameters("id"); err != nil {
+	if err := q.onlyParameters("id", "replace"); err != nil {
+		return err
+	}
+	replaces, err := q.pathsToReplace()
+	if err != nil {
 		return err
 	}
 	q.awaitWorkerNode()
 	pathsAreShared := q.hasClusterPaths()
 	number, err := r.store(q, upload{
-		cmd: fsm.WriteFiles{To: fsm.ToPut}, maxBytes: fileset.MaxBytes,
+		cmd: fsm.WriteFiles{To: fsm.ToPut, Paths: replaces}, maxBytes: fileset.MaxBytes,
 		admit: func(b *fsm.Bot, _ *fsm.WriteFiles) (uint64, error) { return 0, acceptPuts(b, pathsAreShared) },
 		check: func(set fileset.Set) error {
 			_, err := q.viewFiles(func(b *fsm.Bot) error { return checkPut(b, set, pathsAreShared) })

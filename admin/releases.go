@@ -8,6 +8,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/admin/deployphase"
+	"github.com/botnode/botnode/admin/filelist"
 	"github.com/botnode/botnode/admin/restartstep"
 	"github.com/botnode/botnode/fsm"
 )
@@ -38,7 +39,9 @@ func listReleases(q *request) error {
 		out.NoFallback = b.NoFallback(rules)
 		out.NoCanary = b.WhyNoCanary()
 		for _, r := range rs.List() {
-			out.Releases = append(out.Releases, describeRelease(&r, trusted))
+			release := describeRelease(&r, trusted)
+			release.SavedFiles = filelist.SavedBeforeMigration(&b.Files, r.Number)
+			out.Releases = append(out.Releases, release)
 		}
 		for _, n := range b.WorkerNodes() {
 			if installs != 0 {

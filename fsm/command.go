@@ -113,6 +113,9 @@ const (
 	KindChangePaths      Kind = 124
 	KindReportFileLimits Kind = 125
 
+	// The earlier versions of a worker's files.
+	KindAgeSavedFiles Kind = 89
+
 	// The disk on which a node runs a worker.
 	KindReportDisk Kind = 59
 
@@ -246,6 +249,7 @@ var table = map[Kind]func() Command{
 	KindReportDisk: func() Command { return new(ReportDisk) },
 
 	KindChangeEnv:     func() Command { return new(ChangeEnv) },
+	KindAgeSavedFiles: func() Command { return new(AgeSavedFiles) },
 	KindSetPlainNames: func() Command { return new(SetPlainNames) },
 
 	KindLaunchPart:  func() Command { return new(LaunchPart) },

@@ -308,7 +308,7 @@ func (c *EndExec) apply(s *State) Result {
 		}
 		b.removeExec(e)
 		if e.Mode == ExecMigration {
-			b.endMigration(e, c.Failure)
+			b.endMigration(s, e, c.Failure)
 		}
 		return Result{}
 	})

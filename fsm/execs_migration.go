@@ -44,12 +44,15 @@ func (w *Worker) assignMigration(node NodeRef) {
 }
 
 // endMigration lets the deploy go on after a success, and undoes it otherwise. The exec has been removed.
-func (w *Worker) endMigration(e Exec, failure string) {
+func (w *Worker) endMigration(s *State, e Exec, failure string) {
 	wasCancelled := e.Release != w.Releases.Current
 	if failure != "" || wasCancelled || !w.migrationHasBegun {
 		w.failMigration(e, cmp.Or(failure, "it didn't run"))
 		return
 	}
+	w.saveFiles(s, SavedFiles{
+		Cause: SavedForMigration, CauseNumber: e.Release, Set: w.filesBeforeMigration, Paths: w.Files.InForce,
+	})
 	w.Releases.find(e.Release).Migration.Command = ""
 	w.forgetFilesBeforeMigration()
 }

@@ -1,10 +1,6 @@
 package fsm
 
-import (
-	"slices"
-
-	"github.com/botnode/botnode/internal/fileset"
-)
+import "slices"
 
 // This file encodes execs and migrations for commands, snapshots and the digest.
 
@@ -45,10 +41,6 @@ func (s *State) decodeExecs(r *reader) {
 		r.bytes()
 	}
 }
-
-// savedFileSets lists the sets of files that a snapshot has sections for. The last is empty except during a migration,
-// and an empty set has no section.
-func (w *Worker) savedFileSets() []*fileset.Set { return append(w.fileSets(), &w.filesBeforeMigration) }
 
 // migrateMark precedes WriteFiles.Migrate, which is left out if it is empty. No WaitLimit that follows in its place
 // begins with this byte.

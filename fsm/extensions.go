@@ -38,6 +38,7 @@ const (
 	extensionPlainNames    uint64 = 29
 
 	extensionReleaseAdditions uint64 = 30
+	extensionSavedFiles       uint64 = 31
 )
 
 // extensions lists the state's extensions by number.
@@ -73,6 +74,7 @@ func (s *State) extensions() []extension {
 		{extensionAlertWebhooks, s.anyAlertWebhook(), s.encodeAlertWebhooks, s.decodeAlertWebhooks},
 		{extensionPlainNames, s.anyPlainNames(), s.encodePlainNames, s.decodePlainNames},
 		{extensionReleaseAdditions, s.anyReleaseAdditions(), s.encodeReleaseAdditions, s.decodeReleaseAdditions},
+		{extensionSavedFiles, s.anySavedFiles(), s.encodeSavedFiles, s.decodeSavedFiles},
 	}
 }
 

@@ -32,6 +32,11 @@ type Files struct {
 	PutRev uint64
 	// PutDropped is the PutRev of the last put that couldn't enter Set.
 	PutDropped uint64
+	// PutReplaces are the paths whose files Put replaces as a whole. Only a restore has any.
+	PutReplaces []string
+	// Saved are earlier versions of the files, the oldest first. LastSaved is the last number that one of them got.
+	Saved     []SavedFiles
+	LastSaved uint64
 }
 
 // obstacle says why the worker's files keep a copy from starting at a node, or returns NoObstacle.
@@ -63,52 +68,6 @@ func (x reconciler) noteFolder(cp *Copy) {
 	if f := &x.b.Files; x.isWorker() && len(f.Paths) == 0 && f.Claim == 0 {
 		f.Node = x.b.nodeOf(cp).Node.ID
 	}
-}
-
-// takePut moves an operator's files into the set.
-func (f *Files) takePut() {
-	f.Set = f.withPut(f.Put)
-	f.Put = fileset.Set{}
-	f.Claim = 0
-	f.Rev++
-}
-
-// withPut returns Set with the files of put added. The journal files of each added file are removed, because SQLite
-// would apply an old journal to a new database.
-func (f *Files) withPut(put fileset.Set) fileset.Set {
-	changes := fileset.Changes{}
-	for file := range put.All() { // a journal in put comes after its database, so it is kept
-		for _, path := range fileset.Journals(file.Path) {
-			changes[path] = nil
-		}
-		changes[file.Path] = file
-	}
-	return f.Set.With(changes)
-}
-
-// settlePut moves an operator's files into the set once no copy of the worker is left, and reports whether they still
-// wait for that. The files are dropped instead if they no longer fit, or if the newest files aren't replicated.
-func (x reconciler) settlePut() (waits bool) {
-	f := &x.b.Files
-	if f.Put.Len() == 0 {
-		return false
-	}
-	if x.filesAreInUse() {
-		return true
-	}
-	if f.Unreplicated != "" || f.withPut(f.Put).Check() != nil {
-		f.Put = fileset.Set{}
-		f.PutDropped = f.PutRev
-		return false
-	}
-	f.takePut()
-	// A trial ends here, because from now on the new files are a likelier cause of a crash than the release. That
-	// isn't so if the release has crashed without them.
-	rs := &x.b.Releases
-	if r := rs.inState(rs.Current, ReleaseTrial); r != nil && (r.Crashes == 0 || !x.s.hasRules(rulesPutOnTrial)) {
-		rs.setState(rs.Current, ReleaseLive, "")
-	}
-	return false
 }
 
 // writesElsewhere reports whether the copy cp keeps the copy next from starting because of replicated files: cp has
@@ -198,8 +157,8 @@ func (c *ClaimFiles) apply(s *State) Result {
 	})
 }
 
-// ResetFiles accepts the loss of writes that weren't replicated. With Forget, the cluster drops its files instead, and
-// the paths that no living node has in --files. It takes the files of the other paths anew.
+// ResetFiles accepts the loss of writes that weren't replicated. With Forget, the cluster drops its files instead, also
+// the saved ones, and the paths that no living node has in --files. It takes the files of the other paths anew.
 //
 // Guard: Rev equals Files.Rev, and no copy with files has been started. With Forget, a copy may have been started at a
 // node without --files.
@@ -242,6 +201,7 @@ func (c *ResetFiles) apply(s *State) Result {
 		case len(b.execs) > 0:
 			return refused("a command of `botnode exec` or a migration is using the files on " + b.execs[0].Node.ID)
 		case c.Forget && len(f.InForce) > 0 && b.AnyWorkerCopy(hasBeenStarted):
+			f.Saved = nil
 			b.wantOnly(b.flaggedPaths()) // the files of the other paths are dropped when the worker has ended
 			return Result{}
 		case c.Forget:
@@ -251,6 +211,7 @@ func (c *ResetFiles) apply(s *State) Result {
 			f.Restored = f.Restored && f.Put.Len() > 0
 			f.Set = fileset.Set{}
 			f.Paths = nil
+			f.Saved = nil
 			f.PutRev++ // tells the nodes that the next files don't descend from theirs
 		case f.awaitsFirstCut(), awaitsNewPath:
 			f.Node = ""

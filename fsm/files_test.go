@@ -29,7 +29,10 @@ func setUp(node NodeRef, setup WorkerSetup) *SetUpWorker {
 // parts returns the commands that write a set now.
 func (b *bench) parts(to Target, set fileset.Set) (all []Command) {
 	base, rev := b.bot().Base(to)
-	head := WriteFiles{Bot: testBot, To: to, Rev: rev, ID: b.next, Claim: b.bot().Files.Claim, Paths: dataPaths}
+	head := WriteFiles{Bot: testBot, To: to, Rev: rev, ID: b.next, Claim: b.bot().Files.Claim}
+	if to == ToFiles {
+		head.Paths = dataPaths
+	}
 	for part := range head.Parts(base, set) {
 		all = append(all, part)
 	}

@@ -166,7 +166,7 @@ func (s *State) decodeFiles(r *reader) {
 	for len(r.b) > 0 && r.err == nil {
 		b := s.bots[r.string()]
 		if b == nil {
-			r.fail("a worker's saved files refer to an unknown bot")
+			r.fail("a worker's files refer to an unknown bot")
 			return
 		}
 		b.Files.Paths = r.strings()
@@ -196,30 +196,45 @@ func (s *State) decodeFiles(r *reader) {
 	}
 }
 
-func (w *Worker) captureFiles() (sets []fileset.Set) {
-	for _, set := range w.savedFileSets() {
-		sets = append(sets, *set)
+// setWithBase is a set of files, and the set from which a snapshot stores it as a difference.
+type setWithBase[Set any] struct{ set, base Set }
+
+// snapshotSets lists the sets of files that a snapshot has sections for. A set's base comes before it in the list.
+func (w *Worker) snapshotSets() (all []setWithBase[*fileset.Set]) {
+	base := new(fileset.Set)
+	for _, set := range append(w.fileSets(), &w.filesBeforeMigration) {
+		all = append(all, setWithBase[*fileset.Set]{set, base})
+		base = set
+	}
+	for i := range w.Files.Saved {
+		all = append(all, setWithBase[*fileset.Set]{&w.Files.Saved[i].Set, &w.Files.Set})
+	}
+	return all
+}
+
+func (w *Worker) captureFiles() (sets []setWithBase[fileset.Set]) {
+	for _, s := range w.snapshotSets() {
+		sets = append(sets, setWithBase[fileset.Set]{*s.set, *s.base})
 	}
 	return sets
 }
 
 // writeFiles writes a snapshot section for each set that isn't empty. The section has the bot's name, the set's index
-// in savedFileSets, and the set's patches.
+// in snapshotSets, and the set's patches.
 func (b *botCapture) writeFiles(w *sectionWriter) {
-	var base fileset.Set
-	for i, set := range b.files {
-		if set.Len() > 0 {
-			w.section(sectionFiles)
-			w.item(func(e *writer) {
-				e.string(b.name)
-				e.uint(uint64(i))
-			})
-			for patch := range fileset.Diff(base, set) {
-				w.chunk(patch)
-			}
-			w.end()
+	for i, s := range b.files {
+		if s.set.Len() == 0 {
+			continue
 		}
-		base = set
+		w.section(sectionFiles)
+		w.item(func(e *writer) {
+			e.string(b.name)
+			e.uint(uint64(i))
+		})
+		for patch := range fileset.Diff(s.base, s.set) {
+			w.chunk(patch)
+		}
+		w.end()
 	}
 }
 
@@ -228,19 +243,16 @@ func (l *loader) files() {
 	head := reader{b: l.chunk()}
 	b := l.s.bots[head.string()]
 	i := head.uint()
-	if head.end() != nil || b == nil || i >= uint64(len(b.savedFileSets())) || i > MaxCopies+MaxReleases {
-		l.fail("a worker's saved files refer to an unknown bot or release")
+	const mostSets = MaxCopies + MaxReleases + MaxSavedFiles
+	if head.end() != nil || b == nil || i >= uint64(len(b.snapshotSets())) || i > mostSets {
+		l.fail("a worker's files refer to an unknown bot or release")
 		return
 	}
-	var base fileset.Set
-	sets := b.savedFileSets()
-	if i > 0 {
-		base = *sets[i-1]
-	}
-	*sets[i] = base
+	s := b.snapshotSets()[i]
+	*s.set = *s.base
 	for patch := l.borrow(); patch != nil; patch = l.borrow() {
 		var err error
-		if *sets[i], err = fileset.ApplyWithin(base, *sets[i], patch, l.meter.count); err != nil {
+		if *s.set, err = fileset.ApplyWithin(*s.base, *s.set, patch, l.meter.count); err != nil {
 			l.fail("files: " + err.Error())
 			return
 		}

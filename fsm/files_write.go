@@ -64,8 +64,9 @@ type WriteFiles struct {
 	// Sender, because the next claim drops its patches.
 	Sender NodeRef
 
-	Claim   uint64   // only for ToFiles
-	Paths   []string // only for ToFiles
+	Claim uint64 // only for ToFiles
+	// Paths are those for which the set is complete. A put has them only if it is a restore, from rulesSavedFiles on.
+	Paths   []string
 	Release ReleaseInfo
 	// Wait is how long the switch to a new release may wait for a quiet moment. It is NoWait under rules before
 	// RulesQuietWait.
@@ -193,8 +194,10 @@ func (c *WriteFiles) finish(s *State, b *Bot, set fileset.Set) Result {
 	case c.To == ToRelease:
 		release := Release{ID: c.ID, ReleaseInfo: c.Release, Set: set, Migration: Migration{Command: c.Migrate}}
 		return b.addRelease(s, release, c.Wait)
+	case c.To == ToPut && s.hasRules(rulesSavedFiles):
+		return f.addPut(set, c.Paths)
 	case c.To == ToPut:
-		return f.addPut(set)
+		return f.addPut(set, nil)
 	case set.CheckSize() != nil:
 		return refused(fileset.ErrTooLarge.Error())
 	}
@@ -203,19 +206,4 @@ func (c *WriteFiles) finish(s *State, b *Bot, set fileset.Set) Result {
 	f.Unreplicated = ""
 	f.Rev++
 	return Result{Version: f.Rev}
-}
-
-// addPut stores an operator's files in f.Put, where they wait until the worker has ended.
-func (f *Files) addPut(put fileset.Set) Result {
-	switch err := f.withPut(put).Check(); {
-	case err != nil:
-		return refused(err.Error())
-	case f.Unreplicated != "":
-		return refused("the files aren't replicated now; change them on node " + f.Node)
-	case f.Put.Len() > 0:
-		return errPutWaits
-	}
-	f.Put = put
-	f.PutRev++
-	return Result{Version: f.PutRev}
 }

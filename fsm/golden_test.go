@@ -133,6 +133,7 @@ func samples() map[Kind]Command {
 		KindReportDisk:       &ReportDisk{Bot: "b", Node: joe, IsFull: true},
 		KindReportFileLimits: &ReportFileLimits{Bot: "b", Node: joe, FileLimits: FileLimits{"u", dataPaths}},
 		KindChangeEnv:        &ChangeEnv{"b", 1, []EnvVariable{{"A", "v", "ci", 2}}, []string{"B"}, true, 3},
+		KindAgeSavedFiles:    &AgeSavedFiles{"b", 1, 2, true},
 		KindSetPlainNames:    &SetPlainNames{"b", 1, []string{"A", "B"}},
 		KindSetAlertWebhook:  &SetAlertWebhook{Bot: "b", Rev: 1, URL: "u"},
 		KindStartExec:        &StartExec{ExecRef{"b", 7, joe}, true},

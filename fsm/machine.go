@@ -233,7 +233,8 @@ func retainsBytes(cmd Command) bool {
 		*ReportErrors:
 		return false
 	case *SetUpWorker, *ReportFolder, *ReportInstall, *WriteFiles, *ClaimFiles, *ResetFiles, *Rollback, *EndTrial,
-		*ChangePaths, *ReportFileLimits, *ReportDisk, *ChangeEnv, *SetPlainNames, *LaunchPart, *JudgeCanary:
+		*ChangePaths, *ReportFileLimits, *ReportDisk, *ChangeEnv, *SetPlainNames, *LaunchPart, *JudgeCanary,
+		*AgeSavedFiles:
 		return false
 	case *Done:
 		return len(cmd.Writes) > 0

@@ -71,6 +71,8 @@ var rulesOf = map[Kind]uint64{
 
 	KindSetAlertWebhook: rulesSettings,
 
+	KindAgeSavedFiles: rulesSavedFiles,
+
 	KindErase:        rulesErasure,
 	KindErased:       rulesErasure,
 	KindExpireEvents: rulesErasure,
@@ -175,6 +177,7 @@ const (
 	rulesPutOnTrial   = 9 // a put of files doesn't end the trial of a release that has crashed
 
 	rulesFullDisk       = 10 // a worker avoids the nodes whose disks are full
+	rulesSavedFiles     = 10 // the files that a migration or a put replaces are kept, and a put may replace whole paths
 	rulesPlainNames     = 10 // the values of some names aren't hidden in a worker's output
 	rulesLastingCanary  = 10 // a canary outlasts a stop of the worker, and the next deploy cancels its release
 	rulesRelaunch       = 10 // a part that a manager asks for again waits for the offers of all supervisors

@@ -73,7 +73,7 @@ type botCapture struct {
 	arrivals     []arrival
 	parts        parts
 	frozen       []*cache.Cache // see frozenCaches
-	files        []fileset.Set
+	files        []setWithBase[fileset.Set]
 	errors       botErrors
 }
 

@@ -9,8 +9,8 @@ import (
 )
 
 // planTimedWork plans the leader's work that depends on the wall clock: schedule ticks, due timers, and the removal of
-// expired keys and client sessions. Its arguments are the results of Options.Reached. It reports whether a timer or a
-// schedule is due within pause.Beat, the usual interval of the leader's loop. The caller holds mu.
+// expired keys, client sessions and saved files. Its arguments are the results of Options.Reached. It reports whether a
+// timer or a schedule is due within pause.Beat, the usual interval of the leader's loop. The caller holds mu.
 func (l *leaderLoop) planTimedWork(wall time.Time, sure bool) (dueSoon bool) {
 	if wall.IsZero() {
 		return false
@@ -26,6 +26,12 @@ func (l *leaderLoop) planTimedWork(wall time.Time, sure bool) (dueSoon bool) {
 			if at, ok := b.NextClientExpiry(); ok && at <= wall.UnixMilli() {
 				step := fmt.Sprintf("expire clients %s %d", name, at)
 				l.leader.Propose(l.m.now(), s, step, &fsm.ExpireClients{Bot: name, Now: wall.UnixMilli()})
+			}
+			if b.Files.NeedsAging(wall.UnixMilli(), sure) {
+				last := b.Files.LastSaved
+				step := fmt.Sprintf("age saved files %s %d %d", name, last, len(b.Files.Saved))
+				age := &fsm.AgeSavedFiles{Bot: name, LastSaved: last, Now: wall.UnixMilli(), MayDrop: sure}
+				l.leader.Propose(l.m.now(), s, step, age)
 			}
 			l.leader.Fire(l.m.now(), wall, s, b)
 			for _, next := range s.TimerFunctions(b) {

@@ -33,6 +33,36 @@ type FileList struct {
 
 	Worker Serving `json:"worker,omitzero"`
 	Files  []File  `json:"files"` // by path
+	// Saved are the earlier versions of the files that the cluster keeps, the oldest first.
+	Saved []SavedFiles `json:"saved,omitempty"`
+}
+
+// SavedPrefix and a number are the name of saved files.
+const SavedPrefix = "saved-"
+
+// The values of SavedFiles.Cause.
+const (
+	SavedForMigration = "migration"
+	SavedForPut       = "put"
+	SavedForRestore   = "restore"
+)
+
+// SavedFiles are replicated files as they were just before a migration, a put or a restore replaced them.
+type SavedFiles struct {
+	Name  string `json:"name"`
+	Cause string `json:"cause"`
+	// Release is the release whose migration it was. Put is the number of the put or the restore: see FileList.LastPut.
+	Release uint64 `json:"release,omitempty"`
+	Put     uint64 `json:"put,omitempty"`
+	// LastMigration is the newest release whose migration had succeeded at that time, or 0.
+	LastMigration uint64 `json:"last_migration,omitempty"`
+	CreatedMS     int64  `json:"created_ms"` // 0 in the first moments
+	Count         int    `json:"count"`
+	SizeBytes     int64  `json:"size_bytes"`
+	// Paths are the paths of which all files were saved. A put has none, since it replaces only single files.
+	Paths []string `json:"paths,omitempty"`
+	// FirstPath is the path of the first saved file.
+	FirstPath string `json:"first_path"`
 }
 
 // File is a replicated file of a worker.
@@ -61,6 +91,13 @@ func (f FileClient) Summary(ctx context.Context) (out FileList, err error) {
 	return out, f.c.get(ctx, "/files", url.Values{"list": {"false"}, "consistency": {"linearizable"}}, &out)
 }
 
+// Saved returns only FileList.Saved. Like List, it also works without a quorum.
+func (f FileClient) Saved(ctx context.Context) ([]SavedFiles, error) {
+	var out FileList
+	err := f.c.get(ctx, "/files", url.Values{"list": {"false"}}, &out)
+	return out.Saved, err
+}
+
 // Sums is like List, but is linearizable and includes each file's checksum. It is meant to precede Put, and fails if
 // the cluster would refuse the Put.
 func (f FileClient) Sums(ctx context.Context) (out FileList, err error) {
@@ -70,7 +107,15 @@ func (f FileClient) Sums(ctx context.Context) (out FileList, err error) {
 // Get returns a folder, or a file together with its SQLite journals, as a gzipped tar archive. All files in the archive
 // are from the same revision. The caller closes the archive.
 func (f FileClient) Get(ctx context.Context, path string) (io.ReadCloser, error) {
-	q := url.Values{"path": {path}}
+	return f.archive(ctx, url.Values{"path": {path}})
+}
+
+// GetSaved is like Get, but returns all files of the SavedFiles with a name.
+func (f FileClient) GetSaved(ctx context.Context, name string) (io.ReadCloser, error) {
+	return f.archive(ctx, url.Values{"saved": {name}})
+}
+
+func (f FileClient) archive(ctx context.Context, q url.Values) (io.ReadCloser, error) {
 	res, err := f.c.open(ctx, call{method: http.MethodGet, path: "/v1/files/archive", query: q})
 	if err != nil {
 		return nil, err
@@ -82,7 +127,12 @@ func (f FileClient) Get(ctx context.Context, path string) (io.ReadCloser, error)
 // are replicated from then on. Put needs AdminDeploy. id makes the call safe to repeat, like DeployOptions.ID. Put
 // returns the number of the put, which Summary then reports in FileList.LastPut or FileList.DroppedPut.
 func (f FileClient) Put(ctx context.Context, archive io.Reader, id uint64) (number uint64, err error) {
-	return f.c.upload(ctx, "/files", archive, url.Values{"id": {wire.Number(id)}})
+	return f.Replace(ctx, archive, id, nil)
+}
+
+// Replace is Put, but also removes the files in paths that the archive lacks. Symbolic links stay.
+func (f FileClient) Replace(ctx context.Context, archive io.Reader, id uint64, paths []string) (uint64, error) {
+	return f.c.upload(ctx, "/files", archive, url.Values{"id": {wire.Number(id)}, "replace": paths})
 }
 
 // Add has the cluster replicate further paths, and thereby restarts the worker. Their files are taken from the node

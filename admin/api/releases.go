@@ -126,6 +126,8 @@ type Release struct {
 	// output is that of the Exec with this node and the release's ID.
 	Migration     string `json:"migration,omitempty"`
 	MigrationNode string `json:"migration_node,omitempty"`
+	// SavedFiles is the name of the files from just before the migration, as long as the cluster keeps them.
+	SavedFiles string `json:"saved_files,omitempty"`
 	// Crashes counts the crashes of a release that is on trial.
 	Crashes uint64 `json:"crashes,omitempty"`
 }

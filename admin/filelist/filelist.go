@@ -29,7 +29,7 @@ func Describe(b *fsm.Bot) api.FileList {
 	return api.FileList{
 		Revision: f.Rev, Paths: Paths(b), Count: f.Set.Files(), SizeBytes: f.Set.Size(), Node: f.Node,
 		Unreplicated: f.Unreplicated, LastPut: f.PutRev, PutWaits: f.Put.Len() > 0, DroppedPut: f.PutDropped,
-		NewPaths: f.NewPaths(), PathsWait: f.PathsWait(), Flags: flags, Files: []api.File{},
+		NewPaths: f.NewPaths(), PathsWait: f.PathsWait(), Flags: flags, Files: []api.File{}, Saved: describeSaved(f),
 	}
 }
 
@@ -60,6 +60,9 @@ func Of(set fileset.Set) []api.File {
 	}
 	return out
 }
+
+// KindOf returns the kind of a file that Of has listed.
+func KindOf(f api.File) fileset.Kind { return fileset.Kind(max(slices.Index(kinds[:], f.Kind), 0)) }
 
 // Select returns the part of set that path names: a folder with its contents, or a file with its SQLite journals.
 func Select(set fileset.Set, path string) (fileset.Set, error) {

@@ -1,0 +1,181 @@
+package fsm
+
+import (
+	"slices"
+
+	"github.com/botnode/botnode/internal/fileset"
+)
+
+// A migration, a put and a restore replace a worker's files. The entry that completes one of them also keeps what it
+// replaces, so no write can come between the saving and the change.
+
+const (
+	// SavedFilesMS is how long saved files are kept.
+	SavedFilesMS = 7 * 24 * 60 * 60 * 1000
+	// MaxSavedFiles is how many versions of saved files are kept. Together they have at most fileset.MaxBytes.
+	MaxSavedFiles = 20
+)
+
+// SaveCause says what has replaced saved files.
+type SaveCause uint8
+
+// The causes.
+const (
+	SavedForMigration SaveCause = iota
+	SavedForPut
+	SavedForRestore
+	saveCauses
+)
+
+// SavedFiles are a worker's replicated files as they were just before an operator's command replaced them.
+type SavedFiles struct {
+	Number uint64 // counts from 1, for each bot
+	Cause  SaveCause
+	// CauseNumber is the number of the release whose migration it was, or the Files.PutRev of the put or the restore.
+	CauseNumber uint64
+	// LastMigration is what Releases.LastMigration returned for these files.
+	LastMigration uint64
+	// At is when the files were saved, in Unix milliseconds. It is 0 until the leader has proposed AgeSavedFiles.
+	At  int64
+	Set fileset.Set
+	// Paths are the paths for which Set is complete. There are none for a put, which replaces only single files.
+	Paths []string
+}
+
+// LastMigration returns the number of the newest release whose migration has succeeded, or 0.
+func (rs *Releases) LastMigration() uint64 {
+	for _, r := range slices.Backward(rs.all) {
+		if r.Migration.IsDone() {
+			return r.Number
+		}
+	}
+	return 0
+}
+
+// FilesOutsideMigration returns the worker's files, without the writes of a migration that hasn't ended.
+func (w *Worker) FilesOutsideMigration() fileset.Set {
+	if w.migrationHasBegun {
+		return w.filesBeforeMigration
+	}
+	return w.Files.Set
+}
+
+// saveFiles adds saved files, and drops the oldest that no longer fit.
+func (w *Worker) saveFiles(s *State, saved SavedFiles) {
+	if !s.hasRules(rulesSavedFiles) || saved.Set.Files() == 0 {
+		return
+	}
+	f := &w.Files
+	f.LastSaved++
+	saved.Number = f.LastSaved
+	saved.LastMigration = w.Releases.LastMigration()
+	f.Saved = append(slices.Clone(f.Saved), saved)
+	var memory fileset.Memory
+	for i, newer := range slices.Backward(f.Saved) {
+		memory.Add(newer.Set)
+		if memory.Bytes() > fileset.MaxBytes || len(f.Saved)-i > MaxSavedFiles {
+			f.Saved = slices.Clone(f.Saved[i+1:]) // a part of the same array would keep the older files in memory
+			break
+		}
+	}
+}
+
+func (saved *SavedFiles) hasExpired(now int64) bool {
+	return saved.At != 0 && saved.At < now-SavedFilesMS
+}
+
+// NeedsAging reports whether an AgeSavedFiles with these values would change something.
+func (f *Files) NeedsAging(now int64, mayDrop bool) bool {
+	return slices.ContainsFunc(f.Saved, func(saved SavedFiles) bool {
+		return saved.At == 0 || (mayDrop && saved.hasExpired(now))
+	})
+}
+
+// AgeSavedFiles gives new saved files their time, and drops those older than SavedFilesMS. The state has no clock, so
+// the leader proposes it.
+//
+// Guard: none. LastSaved keeps a late repeat from giving its time to files that were saved since.
+type AgeSavedFiles struct {
+	Bot       string
+	LastSaved uint64
+	Now       int64 // Unix milliseconds
+	// MayDrop means that the nodes' clocks have agreed for a while. Dropping can't be taken back.
+	MayDrop bool
+}
+
+// Kind implements Command.
+func (*AgeSavedFiles) Kind() Kind { return KindAgeSavedFiles }
+
+func (c *AgeSavedFiles) encode(w *writer) {
+	w.string(c.Bot)
+	w.uint(c.LastSaved)
+	w.int(c.Now)
+	w.bool(c.MayDrop)
+}
+
+func (c *AgeSavedFiles) decode(r *reader) {
+	c.Bot = r.string()
+	c.LastSaved = r.uint()
+	c.Now = r.int()
+	c.MayDrop = r.bool()
+}
+
+func (c *AgeSavedFiles) apply(s *State) Result {
+	b := s.bots[c.Bot]
+	if b == nil {
+		return noBot
+	}
+	var kept []SavedFiles
+	for _, saved := range b.Files.Saved {
+		if saved.At == 0 && saved.Number <= c.LastSaved {
+			saved.At = c.Now
+		}
+		if !c.MayDrop || !saved.hasExpired(c.Now) {
+			kept = append(kept, saved)
+		}
+	}
+	b.Files.Saved = kept
+	return Result{}
+}
+
+func (s *State) anySavedFiles() bool {
+	return slices.ContainsFunc(sortedValues(s.bots), func(b *Bot) bool {
+		return b.Files.LastSaved > 0 || len(b.Files.PutReplaces) > 0
+	})
+}
+
+func (s *State) encodeSavedFiles(w *writer) {
+	for _, b := range sortedValues(s.bots) {
+		w.strings(b.Files.PutReplaces)
+		w.uint(b.Files.LastSaved)
+		w.uint(uint64(len(b.Files.Saved)))
+		for _, saved := range b.Files.Saved {
+			w.uint(saved.Number)
+			w.byte(byte(saved.Cause))
+			w.uint(saved.CauseNumber)
+			w.uint(saved.LastMigration)
+			w.int(saved.At)
+			w.strings(saved.Paths)
+			w.string(saved.Set.Sum().String()) // this brings the contents into the digest
+		}
+	}
+}
+
+func (s *State) decodeSavedFiles(r *reader) {
+	for _, b := range sortedValues(s.bots) {
+		b.Files.PutReplaces = r.strings()
+		b.Files.LastSaved = r.uint()
+		for range r.count(7) {
+			saved := SavedFiles{
+				Number: r.uint(), Cause: SaveCause(r.byte()), CauseNumber: r.uint(), LastMigration: r.uint(),
+				At: r.int(), Paths: r.strings(),
+			}
+			r.bytes()
+			if saved.Cause >= saveCauses || len(b.Files.Saved) == MaxSavedFiles {
+				r.fail("a worker's saved files have an unknown cause, or are too many")
+				return
+			}
+			b.Files.Saved = append(b.Files.Saved, saved)
+		}
+	}
+}

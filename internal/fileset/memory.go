@@ -1,0 +1,26 @@
+package fileset
+
+// Memory counts the bytes that several sets take together, in which equal blocks count once. The zero value has counted
+// nothing.
+type Memory struct {
+	blocks map[Sum]bool
+	bytes  int64
+}
+
+// Add counts the blocks of a set.
+func (m *Memory) Add(s Set) {
+	if m.blocks == nil {
+		m.blocks = map[Sum]bool{}
+	}
+	for f := range s.All() {
+		for i := range f.blocks() {
+			if b := f.block(i); !m.blocks[b.sum] {
+				m.blocks[b.sum] = true
+				m.bytes += int64(len(b.data.Value()))
+			}
+		}
+	}
+}
+
+// Bytes returns the bytes of all different blocks so far.
+func (m *Memory) Bytes() int64 { return m.bytes }
