@@ -28,6 +28,9 @@ type Backend struct {
 	History  History
 	Errors   ErrorList
 	Logs     LogReader
+	// Archive and Catalog reach the backups that have been saved.
+	Archive Archive
+	Catalog Catalog
 	// TokenComparer may be nil.
 	TokenComparer TokenComparer
 	// Explainer tells what became of events; nil for a node that keeps no stories.

@@ -1,12 +1,18 @@
 package admin
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"net/http"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/admin/internal/wire"
+	"github.com/botnode/botnode/internal/errs"
 )
 
 // Backups writes and restores backups of the cluster's state.
@@ -18,16 +24,84 @@ type Backups interface {
 	RestoreSnapshot(ctx context.Context, from io.Reader, o api.RestoreOptions) (api.RestoreResult, error)
 }
 
-// backupRoutes write and restore backups.
-type backupRoutes struct{ Backups }
+// Archive is what one node does for the backups that an owner keeps.
+type Archive interface {
+	// WriteBackup is Backups.SaveSnapshot with an occasion.
+	WriteBackup(w io.Writer, occasion string) error
+	// OlderBackupKeys returns the keys of the backups from before the last rotations.
+	OlderBackupKeys() []string
+}
 
-// save writes a backup.
-func (r backupRoutes) save(q *request) error {
-	// A follower may not have applied the last acknowledged write yet. Without a leader it still saves what it has.
+// Catalog finds the cluster's backups on all nodes and in S3.
+type Catalog interface {
+	// ListBackups lists the backups, and the places that couldn't be asked.
+	ListBackups(ctx context.Context) (api.BackupList, error)
+	// CopyBackup writes the backup with this file name to w.
+	CopyBackup(ctx context.Context, name string, w io.Writer) error
+}
+
+// backupRoutes write, list and restore backups.
+type backupRoutes struct {
+	Backups
+	archive Archive
+	catalog Catalog
+	secrets Secrets
+}
+
+// askedOccasions are the occasions that a client may name.
+var askedOccasions = []string{
+	api.OccasionManual, api.OccasionSetup, api.OccasionDeploy, api.OccasionRollback, api.OccasionVariables,
+	api.OccasionSettings, api.OccasionFiles, api.OccasionBeforeRestore,
+}
+
+func checkOccasion(occasion string) error {
+	if slices.Contains(askedOccasions, occasion) {
+		return nil
+	}
+	return fmt.Errorf("%w: invalid occasion %q: must be one of %s",
+		errs.ErrBadRequest, occasion, strings.Join(askedOccasions, ", "))
+}
+
+// syncForBackup waits briefly for the last acknowledged write, which a follower may not have applied yet. Without a
+// leader a node still saves what it has.
+func (q *request) syncForBackup() {
 	ctx, cancel := context.WithTimeout(q.Context(), syncTimeout)
 	defer cancel()
 	_ = q.state.Sync(ctx)
-	return r.SaveSnapshot(q.Context(), snapshotWriter{q})
+}
+
+// save writes a backup.
+func (r backupRoutes) save(q *request) error {
+	q.syncForBackup()
+	w := snapshotWriter{q}
+	occasion := q.URL.Query().Get("occasion")
+	if occasion == "" {
+		return r.SaveSnapshot(q.Context(), w)
+	}
+	if err := checkOccasion(occasion); err != nil {
+		return err
+	}
+	return r.archive.WriteBackup(w, occasion)
+}
+
+func (r backupRoutes) list(q *request) error {
+	list, err := r.catalog.ListBackups(q.Context())
+	if err != nil {
+		return err
+	}
+	return q.json(list)
+}
+
+func (r backupRoutes) get(q *request) error {
+	return r.catalog.CopyBackup(q.Context(), q.PathValue("name"), snapshotWriter{q})
+}
+
+func (r backupRoutes) keys(q *request) error {
+	key, err := r.secrets.BackupKey()
+	if err != nil {
+		return err
+	}
+	return q.json(wire.BackupKey{Key: key, Older: r.archive.OlderBackupKeys()})
 }
 
 // restore replaces the cluster's state by the backup in the body.
@@ -58,8 +132,8 @@ func (w snapshotWriter) Write(b []byte) (int, error) {
 		w.q.headerSent = true
 		h := w.q.w.Header()
 		h.Set("Content-Type", "application/octet-stream")
-		h.Set("Content-Disposition",
-			`attachment; filename="botnode-`+time.Now().UTC().Format("20060102-150405")+`.backup"`)
+		name := cmp.Or(w.q.PathValue("name"), "botnode-"+time.Now().UTC().Format("20060102-150405")+".backup")
+		h.Set("Content-Disposition", `attachment; filename="`+name+`"`)
 	}
 	w.q.extendDeadline()
 	return w.q.w.Write(b)

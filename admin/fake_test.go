@@ -46,7 +46,7 @@ type fake struct {
 func (f *fake) backend() Backend {
 	return Backend{
 		Replica: f.r, Reporter: f, Member: f, Nodes: f, Placer: f, Sessions: f, Accounts: f, Secrets: f, Tokens: f, Backups: f,
-		Upgrades: f, Bots: f, Origins: f, History: f, Errors: f,
+		Upgrades: f, Bots: f, Origins: f, History: f, Errors: f, Archive: f, Catalog: f,
 	}
 }
 
@@ -310,6 +310,20 @@ func (f *fake) RestoreSnapshot(_ context.Context, from io.Reader, o api.RestoreO
 		return api.RestoreResult{}, err
 	}
 	return api.RestoreResult{Generation: 7, SessionsKept: o.KeepSessions}, f.called("restore %s into %s, keep %t", b, o.ClusterID, o.KeepSessions)
+}
+
+func (f *fake) OlderBackupKeys() []string { return nil }
+
+func (f *fake) WriteBackup(_ io.Writer, occasion string) error {
+	return f.called("snapshot for " + occasion)
+}
+
+func (f *fake) ListBackups(context.Context) (api.BackupList, error) {
+	return api.BackupList{ClusterID: "c1"}, f.called("backups")
+}
+
+func (f *fake) CopyBackup(_ context.Context, name string, _ io.Writer) error {
+	return f.called("copy " + name)
 }
 
 func (f *fake) SaveSnapshot(_ context.Context, w io.Writer) error {

@@ -40,7 +40,7 @@ func (s *Server) routes() []route {
 	b := &s.o.Backend
 	reports := reportRoutes{b.Reporter}
 	accounts := accountRoutes{b.Accounts}
-	backups := backupRoutes{b.Backups}
+	backups := backupRoutes{b.Backups, b.Archive, b.Catalog, b.Secrets}
 	member := memberRoutes{b.Member}
 	nodes := nodeRoutes{b.Nodes}
 	placement := placementRoutes{b.Placer}
@@ -73,6 +73,8 @@ func (s *Server) routes() []route {
 		{"GET /digest", fsm.AdminRead, getDigest},
 		{"GET /examine", fsm.AdminRead, reports.examinations},
 		{"GET /snapshot", fsm.AdminAll, backups.save},
+		{"GET /backups", fsm.AdminAll, backups.list},
+		{"GET /backups/{name}", fsm.AdminAll, backups.get},
 		{"GET /debug/bundle", fsm.AdminAll, debug.bundle},
 		{"GET /debug/pprof/{profile}", fsm.AdminAll, getProfile},
 		{"GET /cache/stats", fsm.AdminRead, getCacheStats},
@@ -143,7 +145,7 @@ func (s *Server) routes() []route {
 		{"DELETE /bot-token", fsm.AdminAll, botTokens.drop},
 		{"GET /tls", fsm.AdminRead, secrets.getTLS},
 		{"POST /tls/rotate", fsm.AdminAll, secrets.rotate},
-		{"GET /tls/backup-key", fsm.AdminAll, secrets.getBackupKey},
+		{"GET /tls/backup-key", fsm.AdminAll, backups.keys},
 		{"POST /init", fsm.AdminOperate, member.init},
 		{"POST /join", fsm.AdminOperate, member.join},
 		{"POST /leave", fsm.AdminAll, member.leave},

@@ -105,6 +105,10 @@ func TestRoutes(t *testing.T) {
 		{"GET /v1/digest", "", 200, `{"applied_index":`, ""},
 		{"GET /v1/examine", "", 200, `[{"id":"joe","clock_ahead_ms":0,"clock_within_ms":0,"sync_ms":2`, ""},
 		{"GET /v1/snapshot", "", 200, "SNAPSHOT", "snapshot"},
+		{"GET /v1/snapshot?occasion=deploy", "", 200, "", "snapshot for deploy"},
+		{"GET /v1/snapshot?occasion=scheduled", "", 400, "invalid occasion", "sync"},
+		{"GET /v1/backups", "", 200, `"cluster_id":"c1"`, "backups"},
+		{"GET /v1/backups/x", "", 200, "", "copy x"},
 		{"GET /v1/why?user=1&since=1h", "", 404, "keep the event records", ""},
 		{"GET /v1/why?user=alice", "", 400, "invalid user id", ""},
 		{"GET /v1/why?user_id=1", "", 400, "valid parameters: user, guild", ""},
@@ -323,7 +327,7 @@ func TestRoutes(t *testing.T) {
 func TestEveryRouteIsAsked(t *testing.T) {
 	t.Parallel()
 	s := &Server{}
-	if n := len(s.routes()); n != 110 {
+	if n := len(s.routes()); n != 112 {
 		t.Errorf("%d routes: add the new one to TestRoutes, then here", n)
 	}
 }

@@ -79,11 +79,3 @@ func (r secretRoutes) rotate(q *request) error {
 	defer cancel()
 	return q.done(r.RotateTLS(ctx))
 }
-
-func (r secretRoutes) getBackupKey(q *request) error {
-	key, err := r.BackupKey()
-	if err != nil {
-		return err
-	}
-	return q.json(wire.BackupKey{Key: key})
-}

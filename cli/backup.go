@@ -51,7 +51,7 @@ func (a backupCommands) command() *cobra.Command {
 		name = "snapshot"
 		aliases = nil
 	}
-	return group(name, "Save, inspect and restore backups", aliases, save, a.inspect(), a.restore())
+	return group(name, "Save, list and restore backups", aliases, save, a.list(), a.get(), a.inspect(), a.restore())
 }
 
 // saveBackup downloads a backup to path. The file appears there only when it is complete and verified.
@@ -88,7 +88,7 @@ const freshSessions = "the shards wait 7 s and then log in to Discord, " +
 
 func (a backupCommands) restore() *cobra.Command {
 	c := &cobra.Command{
-		Use: "restore FILE", Short: "Replace the whole cluster's state with a backup", Args: exactly("FILE"),
+		Use: "restore NAME|FILE", Short: "Replace the whole cluster's state with a backup", Args: exactly("NAME|FILE"),
 		Long: "Replace the whole cluster's state with a backup of this or another cluster. " +
 			"The file is verified before anything changes. All changes since the backup, and all work in flight, " +
 			"are lost.\n\n" +
@@ -104,32 +104,14 @@ func (a backupCommands) restore() *cobra.Command {
 		"keep the bots stopped after the restore, until you run botnode unhold; --hold=false starts them (default: "+
 			"hold if the backup is for another bot or Discord API address)")
 	yes := c.Flags().Bool("yes", false, "skip the confirmation prompt")
-	keyFile := c.Flags().String("key-file", "", keyFileUsage+"; needed for a backup of another cluster")
+	keyFile := c.Flags().String("key-file", "", keyFileUsage)
 	return a.remote(c, 0, func(ctx context.Context, client *api.Client, args []string) error {
-		f, err := os.Open(args[0])
-		if err != nil {
-			return &usageError{err}
-		}
-		defer func() { _ = f.Close() }()
-		h, err := verifyChecksums(f)
-		if err != nil {
-			return fileError(args[0], err)
-		}
-		if *keyFile != "" {
-			opened, err := decryptToTemp(f, *keyFile)
-			if err != nil {
-				return fileError(args[0], err)
-			}
-			defer func() { _ = opened.Close() }()
-			f = opened.File
-		}
-		size, err := f.Seek(0, io.SeekEnd)
-		if err == nil {
-			_, err = f.Seek(0, io.SeekStart)
-		}
+		f, err := a.backupSources(client, *keyFile).fetch(ctx, args[0])
 		if err != nil {
 			return err
 		}
+		defer f.close()
+		h := f.Header
 		st, err := client.Status(ctx, false)
 		if err != nil {
 			return err
@@ -146,8 +128,17 @@ func (a backupCommands) restore() *cobra.Command {
 				errs.ErrRefused, fsm.RulesHoldBots, st.Rules)
 			return errs.WithHint(err, "upgrade all nodes; if you used --hold-rules, run `botnode upgrade finalize`")
 		}
+		if f.unseal != nil && (*keyFile != "" || h.Cluster != st.ClusterID) {
+			if err := f.decrypt(); err != nil {
+				return err
+			}
+		}
+		body, err := f.rewound()
+		if err != nil {
+			return err
+		}
 		if !*yes {
-			a.header(h, size)
+			a.header(h, f.size)
 			// An older node has no such route, so errors are ignored.
 			found, _ := client.FindOrigin(ctx, backup.OriginOf(h))
 			a.warnOfOrigin(h.Cluster, found.Addr,
@@ -159,7 +150,7 @@ func (a backupCommands) restore() *cobra.Command {
 			}
 		}
 		begun := time.Now()
-		res, err := client.RestoreSnapshot(ctx, f, size, o)
+		res, err := client.RestoreSnapshot(ctx, body, f.size, o)
 		if err != nil {
 			return err
 		}
@@ -170,11 +161,15 @@ func (a backupCommands) restore() *cobra.Command {
 
 // decryptToTemp decrypts a backup into a temporary file that disappears when it is closed. The backup is decrypted here
 // and not by the node, so that the key of another cluster is never sent to this cluster.
-func decryptToTemp(f io.ReadSeeker, keyFile string) (_ *disk.Scratch, err error) {
+func decryptToTemp(f io.ReadSeeker, keyFile string) (*disk.Scratch, error) {
 	unseal, err := readBackupKeys(keyFile)
 	if err != nil {
 		return nil, err
 	}
+	return unsealToTemp(f, unseal)
+}
+
+func unsealToTemp(f io.ReadSeeker, unseal backupfile.Unseal) (_ *disk.Scratch, err error) {
 	if _, err := f.Seek(0, io.SeekStart); err != nil {
 		return nil, err
 	}

@@ -1,8 +1,6 @@
 package cli
 
 import (
-	"bufio"
-	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -10,10 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/backupfile"
 	"github.com/botnode/botnode/internal/plural"
-	"github.com/botnode/botnode/node/backup"
 )
 
 // backupFile is the output of `backup save --json`.
@@ -50,19 +48,33 @@ type botReport struct {
 
 func (a backupCommands) inspect() *cobra.Command {
 	c := &cobra.Command{
-		Use: "inspect FILE", Short: "Verify a backup and summarize its contents", Args: exactly("FILE"),
+		Use: "inspect NAME|FILE", Short: "Verify a backup and summarize its contents", Args: exactly("NAME|FILE"),
 		SuggestFor: []string{"verify", "check"},
 		Long: "Verify a whole backup and summarize its contents. Exits with 2 if the file is corrupt or not a " +
 			"backup. For an encrypted backup without its key, only the checksums are verified and the header is shown.",
 	}
 	keyFile := c.Flags().String("key-file", "", keyFileUsage)
 	asJSON := c.Flags().Bool("json", false, "print JSON")
-	c.RunE = func(_ *cobra.Command, args []string) error {
-		unseal, err := readBackupKeys(*keyFile)
+	c.RunE = func(cmd *cobra.Command, args []string) error {
+		var client *api.Client
+		var err error
+		if a.target, err = a.findTarget(cmd, args); err == nil {
+			var release func()
+			if client, release, err = a.client(a.target); err == nil {
+				defer release()
+			}
+		}
+		if _, missing := os.Stat(args[0]); missing != nil && !backupfile.IsName(args[0]) {
+			return missing
+		} else if missing != nil && err != nil { // a file needs no cluster
+			return err
+		}
+		f, err := a.backupSources(client, *keyFile).fetch(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
-		r, err := inspectBackup(args[0], unseal)
+		defer f.close()
+		r, err := inspectBackup(f)
 		if err != nil {
 			return err
 		}
@@ -80,31 +92,20 @@ func (a backupCommands) inspect() *cobra.Command {
 	return c
 }
 
-// inspectBackup verifies a file. If it is encrypted and unseal is nil, only its checksums are verified.
-func inspectBackup(path string, unseal backupfile.Unseal) (*backupReport, error) {
-	f, err := os.Open(path)
+// inspectBackup verifies a backup's state, unless the backup is encrypted and there is no key.
+func inspectBackup(f *fetchedBackup) (*backupReport, error) {
+	r := &backupReport{Bots: []botReport{}}
+	r.backupFile = backupFile{Header: f.Header, Format: backupfile.Format, SizeBytes: f.size}
+	if f.Encryption != backupfile.None && f.unseal == nil {
+		return r, nil
+	}
+	b, err := f.read()
 	if err != nil {
 		return nil, err
 	}
-	defer func() { _ = f.Close() }()
-	stat, err := f.Stat()
-	if err != nil {
-		return nil, err
-	}
-	r := &backupReport{backupFile: backupFile{Format: backupfile.Format, SizeBytes: stat.Size()}, Bots: []botReport{}}
-	b, err := backup.Read(bufio.NewReaderSize(f, 1<<20), unseal)
-	switch {
-	case err == nil:
-		r.Header = b.Header
-		r.StateVerified = true
-		for _, name := range b.State.BotNames() {
-			r.Bots = append(r.Bots, reportBot(name, b.State.Bot(name)))
-		}
-	case errors.Is(err, backupfile.ErrSealed) && unseal == nil:
-		r.Header, err = verifyChecksums(f)
-	}
-	if err != nil {
-		return nil, fileError(path, err)
+	r.StateVerified = true
+	for _, name := range b.State.BotNames() {
+		r.Bots = append(r.Bots, reportBot(name, b.State.Bot(name)))
 	}
 	return r, nil
 }
@@ -149,7 +150,7 @@ func (a backupCommands) header(h backupfile.Header, size int64) {
 	a.printFields([][2]any{
 		{"cluster", orDash(h.Cluster)},
 		{"created", h.Created.Local().Format(time.DateTime) + " (" + age + " ago)"},
-		{"by", h.Node + ", botnode " + orDash(h.Version)},
+		{"by", h.Node + ", botnode " + orDash(h.Version)}, {"occasion", occasionText(h.Occasion)},
 		{"index", fmt.Sprint(h.Index)}, {"term", fmt.Sprint(h.Term)}, {"generation", fmt.Sprint(h.Generation)},
 		{"digest", h.Digest}, {"format", fmt.Sprint(backupfile.Format)}, {"encryption", h.Encryption},
 		{"size", bytesText(uint64(size))},

@@ -3,6 +3,7 @@ package cli
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"io/fs"
@@ -14,7 +15,8 @@ import (
 	"github.com/botnode/botnode/trust"
 )
 
-const keyFileUsage = "`FILE` with the keys that decrypt the backup, one per line, as printed by botnode tls backup-key"
+const keyFileUsage = "`FILE` with the keys that decrypt the backup, one per line, as printed by " +
+	"botnode tls backup-key (default: the project's keys, or the cluster's)"
 
 // maxKeyFile bounds a file of keys or certificates, in bytes.
 const maxKeyFile = 1 << 20
@@ -44,6 +46,45 @@ func readBackupKeys(path string) (backupfile.Unseal, error) {
 		keys = append(keys, k)
 	}
 	return unsealWithAny(keys), nil
+}
+
+// findKey returns what decrypts a backup: the project's keys, or else those of the cluster. It returns nil if neither
+// fit, or can be had.
+func (s *backupSources) findKey(ctx context.Context, f *fetchedBackup) backupfile.Unseal {
+	if s.project != nil {
+		if unseal, err := readBackupKeys(s.project.BackupKeyFile()); err == nil && f.opensWith(unseal) {
+			return unseal
+		}
+	}
+	if s.client == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	texts, _ := s.client.BackupKeys(ctx) // without the key, the command asks for --key-file
+	var keys []trust.BackupKey
+	for _, text := range texts {
+		if key, err := trust.ParseBackupKey(text); err == nil {
+			keys = append(keys, key)
+		}
+	}
+	if unseal := unsealWithAny(keys); len(keys) > 0 && f.opensWith(unseal) {
+		return unseal
+	}
+	return nil
+}
+
+// opensWith reports whether unseal has the backup's key.
+func (f *fetchedBackup) opensWith(unseal backupfile.Unseal) bool {
+	file, err := f.rewound()
+	if err != nil {
+		return false
+	}
+	r, err := backupfile.NewReader(file, unseal)
+	if err == nil {
+		_, err = r.Read(make([]byte, 1))
+	}
+	return err == nil
 }
 
 // firstChunk is enough of an encrypted stream to test whether a key fits.

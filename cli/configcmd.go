@@ -83,7 +83,7 @@ func (a configCommands) change(ctx context.Context, client *api.Client, run func
 	if err := run(bounded); err != nil {
 		return err
 	}
-	a.backUpProject(ctx, client, a.printer) // or a restore would bring the old settings back
+	a.backUpProject(ctx, client, a.printer, api.OccasionSettings) // or a restore would bring the old settings back
 	return nil
 }
 

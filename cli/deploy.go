@@ -144,7 +144,7 @@ func (a deployCommands) deploy() *cobra.Command {
 		r.restart.cure = "; `botnode rollback` goes back now"
 		result, err := r.follow(ctx, *watch)
 		if err == nil {
-			a.backUpProject(ctx, &n.client, n.printer)
+			a.backUpProject(ctx, &n.client, n.printer, api.OccasionDeploy)
 		}
 		return result, err
 	})

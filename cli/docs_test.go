@@ -107,10 +107,13 @@ func commandTables(b *strings.Builder, root *cobra.Command) {
 		"`doctor discord --json` has the same form, with [its own names](real-discord.md#what-it-checks); " +
 		"a check that wasn't made has `skipped`.\n\n" +
 		"`backup inspect --json` prints the header (`cluster`, `node`, `version`, `created`, `index`, `term`, " +
-		"`generation`, `digest`, `counts`, `encryption`, `addrs`, `tls`), `format`, `size_bytes`, `state_verified` " +
+		"`generation`, `digest`, `counts`, `encryption`, `addrs`, `tls`, `occasion`), `format`, `size_bytes`, " +
+		"`state_verified` " +
 		"and a list of `bots` with their counts. For an encrypted backup without its key, `state_verified` is false " +
 		"and the list is empty. For a corrupt file it prints only the error, on standard error.\n\n" +
-		"`backup save --json` prints the header, `format` and `size_bytes`.\n")
+		"`backup save --json` prints the header, `format` and `size_bytes`.\n\n" +
+		"`backup list --json` prints `backups`, each with `name`, `file`, `time`, `size_bytes`, `index`, `occasion` " +
+		"and `places`, and `unlisted`, which has a `place` and a `why` for each place that couldn't be asked.\n")
 }
 
 // metricTables writes the section about metrics.

@@ -111,7 +111,7 @@ func (a envCommands) change(
 		if err := a.send(ctx, client, change, c.Flags()); err != nil {
 			return err
 		}
-		a.backUpProject(ctx, client, a.printer) // or a restore would bring a replaced secret back
+		a.backUpProject(ctx, client, a.printer, api.OccasionVariables) // or a restore brings a replaced secret back
 		return nil
 	})
 }

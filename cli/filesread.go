@@ -1,12 +1,9 @@
 package cli
 
 import (
-	"bufio"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"os"
 	"path"
 	"strings"
 
@@ -15,13 +12,11 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/admin/filelist"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/backupfile"
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/filetar"
 	"github.com/botnode/botnode/internal/pack"
 	"github.com/botnode/botnode/internal/plural"
-	"github.com/botnode/botnode/node/backup"
 )
 
 // fileCommands manage the replicated files of a bot's worker.
@@ -34,13 +29,14 @@ func (a fileCommands) command() *cobra.Command {
 
 // fileSource reads files from a node, or from a backup.
 type fileSource struct {
+	*caller
 	backup, keyFile string
 	set             fileset.Set // the files of the backup; set by list
 }
 
-func fileSourceFlags(c *cobra.Command) *fileSource {
-	s := new(fileSource)
-	c.Flags().StringVar(&s.backup, "backup", "", "read the backup in `FILE` instead of a node")
+func (a fileCommands) fileSourceFlags(c *cobra.Command) *fileSource {
+	s := &fileSource{caller: a.caller}
+	c.Flags().StringVar(&s.backup, "backup", "", "read the backup with this `NAME`, or in this file, instead of a node")
 	c.Flags().StringVar(&s.keyFile, "key-file", "", keyFileUsage)
 	return s
 }
@@ -54,7 +50,7 @@ func (s *fileSource) list(ctx context.Context, c *api.Client, _ []string) (api.F
 		defer cancel()
 		return c.Files().List(ctx)
 	}
-	bot, err := s.readBackup(c.Bot)
+	bot, err := s.readBackup(ctx, c)
 	if err != nil {
 		return api.FileList{}, err
 	}
@@ -64,24 +60,12 @@ func (s *fileSource) list(ctx context.Context, c *api.Client, _ []string) (api.F
 	return out, nil
 }
 
-func (s *fileSource) readBackup(bot string) (*fsm.Bot, error) {
-	unseal, err := readBackupKeys(s.keyFile)
+func (s *fileSource) readBackup(ctx context.Context, c *api.Client) (*fsm.Bot, error) {
+	b, err := s.backupSources(c, s.keyFile).open(ctx, s.backup)
 	if err != nil {
 		return nil, err
 	}
-	f, err := os.Open(s.backup)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = f.Close() }()
-	b, err := backup.Read(bufio.NewReaderSize(f, 1<<20), unseal)
-	if errors.Is(err, backupfile.ErrSealed) {
-		return nil, errs.WithHint(fileError(s.backup, err),
-			"save the key with `botnode tls backup-key --out backup.key`, and pass `--key-file backup.key`")
-	}
-	if err != nil {
-		return nil, fileError(s.backup, err)
-	}
+	bot := c.Bot
 	names := b.State.BotNames()
 	if bot == "" && len(names) == 1 {
 		bot = names[0]
@@ -111,7 +95,7 @@ func (s *fileSource) get(ctx context.Context, c *api.Client, name string) (files
 
 func (a fileCommands) list() *cobra.Command {
 	c := &cobra.Command{Use: "list", Short: "List the replicated files", Args: exactly()}
-	return query(a.caller, c, fileSourceFlags(c).list, func(list api.FileList) {
+	return queryWithin(a.caller, c, 0, a.fileSourceFlags(c).list, func(list api.FileList) {
 		t := newTable(a.style, "path", "kind", ">size")
 		for _, f := range list.Files {
 			t.add(cmp.Or(string(f.RawPath), f.Path), f.Kind, bytesText(uint64(f.SizeBytes)))
@@ -146,7 +130,7 @@ func (a fileCommands) get() *cobra.Command {
 			"Needs the admin right, or a backup.",
 		Example: "  botnode files get data/bot.db\n  botnode files get data --backup monday.backup --out monday",
 	}
-	from := fileSourceFlags(c)
+	from := a.fileSourceFlags(c)
 	out := c.Flags().String("out", "",
 		"the `FILE` or folder to create, or - for standard output (default: the last part of PATH)")
 	force := forceFlag(c)

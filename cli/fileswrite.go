@@ -62,7 +62,7 @@ func (a fileCommands) put() *cobra.Command {
 			n.printf("replaced %s; %s\n", visible(fewPaths(replaced)), visible(keptText(before.Node, now.Worker.Where)))
 		}
 		if err == nil {
-			a.backUpProject(ctx, &n.client, n.printer) // or a restore would bring a replaced secret back
+			a.backUpProject(ctx, &n.client, n.printer, api.OccasionFiles) // or a restore brings a replaced secret back
 			err = checkPutEnvFile(ctx, n, set, cmp.Or(*from, args[0]))
 		}
 		return map[string]any{"files": filelist.Of(set), "worker": now.Worker}, err

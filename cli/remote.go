@@ -82,8 +82,16 @@ func (a *caller) remote(
 func query[T any](
 	a *caller, c *cobra.Command, get func(context.Context, *api.Client, []string) (T, error), show func(T),
 ) *cobra.Command {
+	return queryWithin(a, c, readTimeout, get, show)
+}
+
+// queryWithin is query with another timeout, or with 0 for none.
+func queryWithin[T any](
+	a *caller, c *cobra.Command, timeout time.Duration,
+	get func(context.Context, *api.Client, []string) (T, error), show func(T),
+) *cobra.Command {
 	asJSON := c.Flags().Bool("json", false, "print JSON")
-	return a.remote(c, readTimeout, func(ctx context.Context, client *api.Client, args []string) error {
+	return a.remote(c, timeout, func(ctx context.Context, client *api.Client, args []string) error {
 		v, err := get(ctx, client, args)
 		if err != nil {
 			return err

@@ -233,7 +233,7 @@ func (a *app) deployThrough(ctx context.Context, c *api.Client, flags []string, 
 
 // backUpProject saves a backup on this computer after a deploy or a change of variables or settings, if that is the
 // only way in which the project's backups leave its hosts. A failure doesn't undo the change, so it is only a note.
-func (a *caller) backUpProject(ctx context.Context, c *api.Client, p *printer) {
+func (a *caller) backUpProject(ctx context.Context, c *api.Client, p *printer, occasion string) {
 	if a.target.botFolder == "" {
 		return
 	}
@@ -241,7 +241,7 @@ func (a *caller) backUpProject(ctx context.Context, c *api.Client, p *printer) {
 	if err != nil || !setup.KeepsBackupsHere(secrets) {
 		return
 	}
-	if err := setup.SaveBackup(ctx, c, secrets); err != nil {
+	if _, err := setup.SaveBackup(ctx, c, secrets, occasion); err != nil {
 		p.warnf("no backup was saved on this computer: %s; `botnode setup` tries again\n", visible(err.Error()))
 		return
 	}

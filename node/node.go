@@ -59,6 +59,7 @@ type Node struct {
 	bots      *bots.Bots
 	intents   map[string]*intents.Follower // by bot
 	backups   *backup.Keeper
+	catalog   *report.Catalog
 	past      backup.RecoveryRecord // record of a recovery of the data directory
 	hashes    *report.HashChecker
 	recorder  *status.Recorder // data for the console

@@ -16,6 +16,7 @@ import (
 	"github.com/botnode/botnode/node/cluster"
 	"github.com/botnode/botnode/node/keys"
 	"github.com/botnode/botnode/node/peers"
+	"github.com/botnode/botnode/node/report"
 	"github.com/botnode/botnode/replica"
 	"github.com/botnode/botnode/shard"
 	"github.com/botnode/botnode/transport"
@@ -23,6 +24,7 @@ import (
 )
 
 func (n *Node) openBackups() (err error) {
+	n.catalog = &report.Catalog{ID: n.o.ID, ClusterID: n.ClusterID, Schedule: n.o.Backup, Peers: n.peers}
 	o := backup.Options{
 		ID: n.o.ID, Version: n.o.Version, Dir: n.o.stateDir(),
 		ClusterID: n.ClusterID, State: n.Replica, Machine: n.machine,

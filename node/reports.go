@@ -51,6 +51,7 @@ func (n *Node) peerHandlers() map[string]peers.Handler {
 	all[logs.SearchKind] = n.logs.Answer
 	all[peers.StopKind] = n.peers.AnswerStop
 	maps.Copy(all, n.history.Handlers())
+	maps.Copy(all, n.catalog.Handlers())
 	return all
 }
 
@@ -65,7 +66,7 @@ func (n *Node) Admin() admin.Backend {
 		Nodes:  n.member.Nodes(),
 		Placer: shards, Sessions: shards, Accounts: n.bots, Secrets: n.keys, Tokens: n.bots, Backups: n.backups,
 		Upgrades: n.member.Leader(), Bots: n.bots, Origins: n.backups, History: n.history, Flush: n.manager.Flush,
-		Errors: n.errorList, Logs: n.logs, TokenComparer: n.bots,
+		Errors: n.errorList, Logs: n.logs, TokenComparer: n.bots, Archive: n.backups, Catalog: n.catalog,
 		Explainer: &why.Explainer{
 			State: n.Replica, Search: n.stories.Search, Status: n.Status, Outages: n.history.Outages, Now: n.Wall,
 			Printed: n.logs.Printed,

@@ -14,6 +14,59 @@ func (c *Client) SaveSnapshot(ctx context.Context, w io.Writer) (int64, error) {
 	return c.download(ctx, call{method: http.MethodGet, path: "/v1/snapshot"}, w)
 }
 
+// The occasions on which a backup is saved.
+const (
+	OccasionScheduled     = "scheduled"
+	OccasionManual        = "manual"
+	OccasionSetup         = "setup"
+	OccasionDeploy        = "deploy"
+	OccasionRollback      = "rollback"
+	OccasionVariables     = "variables" // after a change of the worker's variables
+	OccasionSettings      = "settings"  // after a change of the bot's settings
+	OccasionFiles         = "files"     // after a change of the worker's files
+	OccasionBeforeRestore = "before_restore"
+)
+
+// SaveSnapshotFor is SaveSnapshot for another occasion than OccasionManual.
+func (c *Client) SaveSnapshotFor(ctx context.Context, occasion string, w io.Writer) (int64, error) {
+	q := url.Values{"occasion": {occasion}}
+	return c.download(ctx, call{method: http.MethodGet, path: "/v1/snapshot", query: q}, w)
+}
+
+// Backup is a backup that has been saved.
+type Backup struct {
+	Name      string `json:"name"` // its file name
+	CreatedMS int64  `json:"created_ms"`
+	SizeBytes int64  `json:"size_bytes"`
+	Index     uint64 `json:"index"`              // the log index of its state
+	Occasion  string `json:"occasion,omitempty"` // "" if it isn't known
+	// Places are all places that have the backup: "node ID", or "S3".
+	Places []string `json:"places"`
+}
+
+// UnlistedPlace is a place whose backups are missing from a list.
+type UnlistedPlace struct {
+	Place string `json:"place"`
+	Why   string `json:"why"`
+}
+
+// BackupList is the answer to GET /v1/backups.
+type BackupList struct {
+	ClusterID string          `json:"cluster_id"`
+	Backups   []Backup        `json:"backups"` // the newest first
+	Unlisted  []UnlistedPlace `json:"unlisted"`
+}
+
+// Backups lists the cluster's backups in all nodes' --backup-dir, and in S3.
+func (c *Client) Backups(ctx context.Context) (out BackupList, err error) {
+	return out, c.get(ctx, "/backups", nil, &out)
+}
+
+// GetBackup writes one of the backups that Backups lists to w.
+func (c *Client) GetBackup(ctx context.Context, name string, w io.Writer) (int64, error) {
+	return c.download(ctx, call{method: http.MethodGet, path: "/v1/backups/" + url.PathEscape(name)}, w)
+}
+
 // RestoreOptions say how a backup is restored.
 type RestoreOptions struct {
 	// ClusterID, if set, must be the id of the cluster that is restored into.

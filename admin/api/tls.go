@@ -83,3 +83,12 @@ func (c *Client) BackupKey(ctx context.Context) (string, error) {
 	var out wire.BackupKey
 	return out.Key, c.get(ctx, "/tls/backup-key", nil, &out)
 }
+
+// BackupKeys is like BackupKey, but also returns the keys from before the cluster's last rotations.
+func (c *Client) BackupKeys(ctx context.Context) ([]string, error) {
+	var out wire.BackupKey
+	if err := c.get(ctx, "/tls/backup-key", nil, &out); err != nil {
+		return nil, err
+	}
+	return append(out.Older, out.Key), nil
+}

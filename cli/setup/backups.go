@@ -33,7 +33,8 @@ const (
 )
 
 func (r *run) saveBackup(ctx context.Context, s step) error {
-	return SaveBackup(ctx, r.client(s.via), r.secrets)
+	_, err := SaveBackup(ctx, r.client(s.via), r.secrets, api.OccasionSetup)
+	return err
 }
 
 // KeepsBackupsHere reports whether setup has made a project's cluster, and has not had it copy its backups to S3.
@@ -42,38 +43,47 @@ func KeepsBackupsHere(secrets *project.Secrets) bool {
 }
 
 // SaveBackup saves a backup of a cluster, and its key, in a project's private folder. The client needs the right admin.
-func SaveBackup(ctx context.Context, client *api.Client, secrets *project.Secrets) error {
+func SaveBackup(
+	ctx context.Context, client *api.Client, secrets *project.Secrets, occasion string,
+) (saved backupfile.Header, err error) {
 	dir := secrets.BackupDir()
 	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
+		return saved, err
 	}
-	key, err := client.BackupKey(ctx)
+	keys, err := client.BackupKeys(ctx)
 	if err != nil {
-		return err
+		return saved, err
 	}
-	if err := addKey(secrets.BackupKeyFile(), key); err != nil {
-		return err
+	for _, key := range keys {
+		if err := addKey(secrets.BackupKeyFile(), key); err != nil {
+			return saved, err
+		}
 	}
-	var saved backupfile.Header
 	err = durable.Create(dir, "incomplete-*", func(f *os.File) (string, error) {
-		if _, err := client.SaveSnapshot(ctx, f); err != nil {
+		if _, err := client.SaveSnapshotFor(ctx, occasion, f); err != nil {
 			return "", err
 		}
 		saved, err = verified(f)
 		return saved.FileName(), err
 	})
 	if err != nil {
-		return err
+		return saved, err
 	}
+	if occasion != api.OccasionBeforeRestore { // the oldest may be the one that is being restored
+		removeOldBackups(dir, saved.Cluster)
+	}
+	return saved, nil
+}
+
+func removeOldBackups(dir, cluster string) {
 	old, _ := filepath.Glob(filepath.Join(dir, "incomplete-*")) // of runs that were killed
-	names := backupsIn(dir, saved.Cluster)
+	names := backupsIn(dir, cluster)
 	for _, name := range names[min(len(names), keptBackups):] {
 		old = append(old, filepath.Join(dir, name))
 	}
 	for _, file := range old {
 		_ = os.Remove(file) // the next backup tries again
 	}
-	return nil
 }
 
 // addKey adds a key to a file of keys. The old keys stay, because old backups need them.
@@ -146,6 +156,14 @@ func (r *run) addS3(ctx context.Context) error {
 	maps.Copy(settings, r.Settings)
 	r.Settings = settings
 	return checkText(r.Command, settings)
+}
+
+// ProjectBucket returns the bucket to which a project's nodes copy their backups, or nil if they have none.
+func ProjectBucket(secrets *project.Secrets) (*offsite.Bucket, error) {
+	if secrets.NodeSettings[s3Variable] == "" {
+		return nil, nil
+	}
+	return bucketOf(secrets.NodeSettings)
 }
 
 func bucketOf(settings map[string]string) (*offsite.Bucket, error) {

@@ -49,6 +49,8 @@ type Header struct {
 	// wrote neither field.
 	Addrs []string `json:"addrs,omitempty"`
 	TLS   bool     `json:"tls,omitempty"`
+	// Occasion says why the backup was saved: see api.OccasionScheduled. Older versions wrote none.
+	Occasion string `json:"occasion,omitempty"`
 }
 
 // Counts tell how much is in the state.

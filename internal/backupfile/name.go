@@ -1,6 +1,8 @@
 package backupfile
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -33,3 +35,26 @@ func (n Names) Parse(name string) (index uint64, at time.Time, ok bool) {
 	at, err := time.Parse(nameTime, m[2])
 	return index, at, bad == nil && err == nil
 }
+
+var (
+	anyName   = regexp.MustCompile(`^botnode-([\w-]+)-\d+-\d{8}T\d{6}Z\.backup$`)
+	shortName = regexp.MustCompile(`^b[0-9a-f]{6}$`)
+)
+
+// ClusterOf returns the cluster in a backup's file name, or "" for any other name.
+func ClusterOf(name string) string {
+	if m := anyName.FindStringSubmatch(name); m != nil {
+		return m[1]
+	}
+	return ""
+}
+
+// ShortName returns the name that users type for the backup with this file name. It begins with a letter, so that it
+// is never taken for a time such as 2d.
+func ShortName(file string) string {
+	sum := sha256.Sum256([]byte(file))
+	return "b" + hex.EncodeToString(sum[:3])
+}
+
+// IsName reports whether a text has the form of a backup's file name, or of a ShortName.
+func IsName(text string) bool { return anyName.MatchString(text) || shortName.MatchString(text) }

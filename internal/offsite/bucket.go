@@ -3,7 +3,9 @@ package offsite
 import (
 	"context"
 	"io"
+	"maps"
 	"path"
+	"slices"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
@@ -27,21 +29,39 @@ func OpenBucket(url, keyID, secret, region string) (*Bucket, error) {
 	return &Bucket{target: target, client: client}, err
 }
 
-// Names returns the names of the files that seem to be backups of a cluster.
-func (b *Bucket) Names(ctx context.Context, cluster string) (names []string, err error) {
+// Open returns the Bucket at t, with this process's credentials as they are now.
+func (t *Target) Open(ctx context.Context) (*Bucket, error) {
+	client, err := t.client(ctx)
+	return &Bucket{target: *t, client: client}, err
+}
+
+// Sizes returns the sizes of the files that seem to be backups of a cluster, by name.
+func (b *Bucket) Sizes(ctx context.Context, cluster string) (map[string]int64, error) {
+	sizes := map[string]int64{}
 	opts := minio.ListObjectsOptions{Prefix: b.target.key("botnode-" + cluster + "-")}
 	for o := range b.client.ListObjects(ctx, b.target.Bucket, opts) {
 		if o.Err != nil {
 			return nil, o.Err
 		}
-		names = append(names, path.Base(o.Key))
+		sizes[path.Base(o.Key)] = o.Size
 	}
-	return names, ctx.Err() // a list that is cancelled may just end
+	return sizes, ctx.Err() // a list that is cancelled may just end
+}
+
+// Names returns the names of the files that seem to be backups of a cluster.
+func (b *Bucket) Names(ctx context.Context, cluster string) ([]string, error) {
+	sizes, err := b.Sizes(ctx, cluster)
+	return slices.Sorted(maps.Keys(sizes)), err
+}
+
+// Open returns a reader of a backup. If there is no such backup, the first Read fails.
+func (b *Bucket) Open(ctx context.Context, name string) (io.ReadCloser, error) {
+	return b.client.GetObject(ctx, b.target.Bucket, b.target.key(name), minio.GetObjectOptions{})
 }
 
 // Download writes a backup to w.
 func (b *Bucket) Download(ctx context.Context, name string, w io.Writer) error {
-	object, err := b.client.GetObject(ctx, b.target.Bucket, b.target.key(name), minio.GetObjectOptions{})
+	object, err := b.Open(ctx, name)
 	if err != nil {
 		return err
 	}

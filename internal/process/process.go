@@ -127,6 +127,7 @@ func (p *Process) openNode() (err error) {
 	}
 	if p.o.Offsite != nil {
 		o.Metrics = p.openCopier()
+		o.Backup.Bucket = p.o.Offsite
 	}
 	if p.node, err = node.New(o); err != nil {
 		return err

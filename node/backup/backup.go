@@ -14,6 +14,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/backupfile"
@@ -70,7 +71,10 @@ type Keeper struct {
 	restoring sync.Mutex // held while a backup is restored
 }
 
-var _ admin.Backups = (*Keeper)(nil)
+var (
+	_ admin.Backups = (*Keeper)(nil)
+	_ admin.Archive = (*Keeper)(nil)
+)
 
 // New returns a node's keeper, and makes the folder for its backups.
 func New(o Options) (*Keeper, error) {
@@ -101,11 +105,30 @@ func (k *Keeper) Report() *Report { return k.auto.report() }
 
 // SaveSnapshot implements admin.Backups.
 func (k *Keeper) SaveSnapshot(_ context.Context, w io.Writer) error {
+	return k.WriteBackup(w, api.OccasionManual)
+}
+
+// WriteBackup implements admin.Archive.
+func (k *Keeper) WriteBackup(w io.Writer, occasion string) error {
 	if k.o.ClusterID() == "" {
 		return fmt.Errorf("%w: nothing to back up: this node belongs to no cluster yet", errs.ErrRefused)
 	}
-	_, err := k.write(w)
+	_, err := k.write(w, occasion)
 	return err
+}
+
+// OlderBackupKeys implements admin.Archive.
+func (k *Keeper) OlderBackupKeys() (keys []string) {
+	if k.o.Keys == nil {
+		return nil
+	}
+	all, inUse := k.o.Keys.Secrets()
+	for _, secret := range all {
+		if secret.Epoch < inUse {
+			keys = append(keys, secret.BackupKey().Text())
+		}
+	}
+	return keys
 }
 
 // unseal decrypts with this node's keys.

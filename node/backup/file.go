@@ -14,7 +14,7 @@ import (
 )
 
 // write writes the applied state as a backup.
-func (k *Keeper) write(to io.Writer) (h backupfile.Header, err error) {
+func (k *Keeper) write(to io.Writer, occasion string) (h backupfile.Header, err error) {
 	c, err := k.o.Machine.Capture()
 	if err != nil {
 		return h, err
@@ -24,7 +24,7 @@ func (k *Keeper) write(to io.Writer) (h backupfile.Header, err error) {
 		Cluster: k.o.ClusterID(), Node: k.o.ID, Version: k.o.Version,
 		Created: time.Now().UTC().Truncate(time.Millisecond),
 		Index:   c.Index(), Term: k.o.Raft.Term(), Generation: c.Generation(), Digest: c.Digest().String(),
-		Counts: backupfile.Counts(c.Counts()), Addrs: k.o.Node.Addrs(), TLS: k.o.Keys != nil,
+		Counts: backupfile.Counts(c.Counts()), Addrs: k.o.Node.Addrs(), TLS: k.o.Keys != nil, Occasion: occasion,
 	}
 	w, err := backupfile.NewWriter(to, h, sealWith(k.o.Keys))
 	if err != nil {

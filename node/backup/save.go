@@ -13,8 +13,10 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/backupfile"
 	"github.com/botnode/botnode/internal/durable"
+	"github.com/botnode/botnode/internal/offsite"
 	"github.com/botnode/botnode/internal/pause"
 )
 
@@ -23,6 +25,8 @@ type Schedule struct {
 	Dir   string // "" for none
 	Every time.Duration
 	Keep  int // how many of the cluster's files stay in Dir; 0 for all
+	// Bucket is where the files are copied to, or nil. A node only reads it: package process does the copying.
+	Bucket *offsite.Target
 }
 
 // saver saves backups when they are due.
@@ -126,7 +130,7 @@ func (a *saver) save() error {
 	}
 	var f file
 	err := durable.Create(a.o.Dir, a.tempPrefix()+"*.tmp", func(to *os.File) (string, error) {
-		h, err := a.manager.write(to)
+		h, err := a.manager.write(to, api.OccasionScheduled)
 		if err != nil {
 			return "", err
 		}

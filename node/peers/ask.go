@@ -36,6 +36,9 @@ type Request struct {
 	After *status.Cursor `json:"after,omitempty"` // watch, ledger: return what came after this cursor
 	Query *story.Query   `json:"query,omitempty"` // stories
 	Logs  *botlog.Query  `json:"logs,omitempty"`  // logs
+
+	File   string `json:"file,omitempty"`   // backup-piece: the backup's file name
+	Offset int64  `json:"offset,omitempty"` // backup-piece: where the piece begins
 }
 
 // Answer answers a Request. A refusal is an answer, too.
@@ -55,6 +58,9 @@ type Answer struct {
 	Debug     []byte          `json:"debug,omitempty"`
 	Stories   *story.Result   `json:"stories,omitempty"`
 	Logs      *botlog.Result  `json:"logs,omitempty"`
+	Backups   []api.Backup    `json:"backups,omitempty"`
+	Bucket    string          `json:"bucket,omitempty"` // backups: the node's --backup-s3
+	Piece     []byte          `json:"piece,omitempty"`  // backup-piece: empty at the end of the file
 }
 
 // Examination is an api.Examination with the node's clock.

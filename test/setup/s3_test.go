@@ -3,19 +3,14 @@
 package setup
 
 import (
-	"bufio"
-	"bytes"
-	"fmt"
-	"io"
 	"net/http"
 	"net/http/httptest"
 	"path"
 	"slices"
-	"strings"
-	"sync"
 	"time"
 
 	"github.com/botnode/botnode/internal/backupfile"
+	"github.com/botnode/botnode/internal/testkit/fakes3"
 )
 
 const (
@@ -24,14 +19,10 @@ const (
 	s3Secret = "secret-of-the-bucket"
 )
 
-// bucket lists, stores and returns objects as S3 does. It checks no signature.
-type bucket struct {
-	mu      sync.Mutex
-	objects map[string][]byte
-}
+type bucket struct{ fakes3.Bucket }
 
 func (s *site) serveS3() *bucket {
-	b := &bucket{objects: map[string][]byte{}}
+	b := new(bucket)
 	for _, m := range append(slices.Clip(s.Servers), s.Laptop) {
 		ln, err := m.Listen("tcp", "127.0.0.1:9000")
 		must(s.t, err)
@@ -44,46 +35,9 @@ func (s *site) serveS3() *bucket {
 
 // newest returns the index of a cluster's newest backup.
 func (b *bucket) newest(cluster string) (newest uint64) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for key := range b.objects {
+	for _, key := range b.Keys() {
 		index, _, _ := backupfile.NamesOf(cluster).Parse(path.Base(key))
 		newest = max(newest, index)
 	}
 	return newest
-}
-
-func (b *bucket) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	body := readChunks(r.Body)
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	key := strings.TrimPrefix(r.URL.Path, "/bucket/")
-	switch {
-	case r.Method == http.MethodPut:
-		b.objects[key] = body
-	case r.Method == http.MethodDelete:
-		delete(b.objects, key)
-	case key != "":
-		http.ServeContent(w, r, key, time.Now(), bytes.NewReader(b.objects[key]))
-	default:
-		list := "<ListBucketResult>"
-		for key := range b.objects {
-			list += "<Contents><Key>" + key + "</Key></Contents>"
-		}
-		_, _ = io.WriteString(w, list+"</ListBucketResult>")
-	}
-}
-
-// readChunks reads an upload, in which each chunk begins with a line that has its size and its signature.
-func readChunks(from io.Reader) []byte {
-	var whole bytes.Buffer
-	for in := bufio.NewReader(from); ; {
-		line, err := in.ReadString('\n')
-		if err != nil {
-			return whole.Bytes()
-		}
-		var size int64
-		_, _ = fmt.Sscanf(line, "%x;", &size) // the line that ends a chunk is empty
-		_, _ = io.CopyN(&whole, in, size)
-	}
 }

@@ -35,7 +35,8 @@ type JoinTokenRequest struct {
 
 // BackupKey is the answer to GET /v1/tls/backup-key.
 type BackupKey struct {
-	Key string `json:"key"`
+	Key   string   `json:"key"`
+	Older []string `json:"older,omitempty"` // the keys from before the last rotations
 }
 
 // Target is the body of the commands that name a node. A request with Release names no node: it unpins the shards, so
