@@ -52,15 +52,20 @@ func listFiles(q *request) error {
 // listFileSums lists the files with their checksums. A short secret can be guessed from its checksum, so the route
 // needs the deploy right, whose holder could run code that reads the files anyway.
 func listFileSums(q *request) error {
-	var out api.FileList
-	var set fileset.Set
 	q.awaitWorkerNode()
 	pathsAreShared := q.hasClusterPaths()
+	return q.listSums(func(b *fsm.Bot) error { return acceptPuts(b, pathsAreShared) })
+}
+
+// listSums answers with the files and their checksums, unless admit returns an error.
+func (q *request) listSums(admit func(*fsm.Bot) error) error {
+	var out api.FileList
+	var set fileset.Set
 	_, err := q.viewCommitted(func(b *fsm.Bot) error {
 		out = filelist.Describe(b)
 		set = b.Files.Set
 		out.Worker = serving(b)
-		return acceptPuts(b, pathsAreShared)
+		return admit(b)
 	})
 	if err != nil {
 		return err
@@ -107,35 +112,27 @@ func selectFiles(files *fsm.Files, savedName, path string) (fileset.Set, error) 
 	return filelist.Select(saved.Set, path)
 }
 
-// pathsToReplace returns the paths whose files a put replaces as a whole.
-func (q *request) pathsToReplace() ([]string, error) {
-	paths := q.URL.Query()["replace"]
-	if len(paths) == 0 {
-		return nil, nil
-	}
-	for _, path := range paths {
-		if err := fileset.CheckPath(path); err != nil {
-			return nil, fmt.Errorf("%w: replace: %w", errs.ErrBadRequest, err)
-		}
-	}
-	return fileset.Roots(paths), q.needsRules(fsm.KindAgeSavedFiles, "`botnode files restore`")
-}
-
 func (r fileRoutes) put(q *request) error {
-	if err := q.onlyParameters("id", "replace"); err != nil {
-		return err
-	}
-	replaces, err := q.pathsToReplace()
-	if err != nil {
+	if err := q.onlyParameters("id"); err != nil {
 		return err
 	}
 	q.awaitWorkerNode()
 	pathsAreShared := q.hasClusterPaths()
+	return r.storePut(q, nil,
+		func(b *fsm.Bot) error { return acceptPuts(b, pathsAreShared) },
+		func(b *fsm.Bot, set fileset.Set) error { return checkPut(b, set, pathsAreShared) })
+}
+
+// storePut commits the request's archive as a put that replaces some paths as a whole. admit may refuse the put before
+// the archive is read, and check afterwards.
+func (r fileRoutes) storePut(
+	q *request, replaces []string, admit func(*fsm.Bot) error, check func(*fsm.Bot, fileset.Set) error,
+) error {
 	number, err := r.store(q, upload{
 		cmd: fsm.WriteFiles{To: fsm.ToPut, Paths: replaces}, maxBytes: fileset.MaxBytes,
-		admit: func(b *fsm.Bot, _ *fsm.WriteFiles) (uint64, error) { return 0, acceptPuts(b, pathsAreShared) },
+		admit: func(b *fsm.Bot, _ *fsm.WriteFiles) (uint64, error) { return 0, admit(b) },
 		check: func(set fileset.Set) error {
-			_, err := q.viewFiles(func(b *fsm.Bot) error { return checkPut(b, set, pathsAreShared) })
+			_, err := q.viewFiles(func(b *fsm.Bot) error { return check(b, set) })
 			return err
 		},
 	})

@@ -127,6 +127,8 @@ func (s *Server) routes() []route {
 		{"GET /files/sums", fsm.AdminDeploy, unlessHeld(listFileSums)},
 		{"GET /files/archive", fsm.AdminAll, files.get},
 		{"POST /files", fsm.AdminDeploy, unlessHeld(files.put)},
+		{"GET /files/restore", fsm.AdminAll, unlessHeld(planRestore)},
+		{"POST /files/restore", fsm.AdminAll, unlessHeld(files.restore)},
 		{"POST /files/add", fsm.AdminAll, files.changePaths(addPaths)},
 		{"POST /files/remove", fsm.AdminAll, files.changePaths(removePaths)},
 		{"POST /files/accept-loss", fsm.AdminAll, files.reset(false)},

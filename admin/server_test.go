@@ -327,7 +327,7 @@ func TestRoutes(t *testing.T) {
 func TestEveryRouteIsAsked(t *testing.T) {
 	t.Parallel()
 	s := &Server{}
-	if n := len(s.routes()); n != 112 {
+	if n := len(s.routes()); n != 114 {
 		t.Errorf("%d routes: add the new one to TestRoutes, then here", n)
 	}
 }

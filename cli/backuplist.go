@@ -21,11 +21,13 @@ func (a backupCommands) list() *cobra.Command {
 	c := &cobra.Command{
 		Use: "list", Short: "List the backups on the nodes, in S3 and on this computer", Args: exactly(),
 		Long: "List the backups in each node's --backup-dir, in S3, and in the project's folder on this computer, " +
-			"the newest first. A place that can't be asked is named on standard error. Needs the admin right.",
+			"the newest first, and the files that the cluster has saved before a migration, a put or a restore. " +
+			"`botnode files restore NAME` puts back the bot's files from any of them. " +
+			"A place that can't be asked is named on standard error. Needs the admin right.",
 	}
 	asJSON := c.Flags().Bool("json", false, "print JSON")
 	return a.remote(c, 0, func(ctx context.Context, client *api.Client, _ []string) error {
-		list := a.backupSources(client, "").list(ctx)
+		list := a.backupSources(client, "").listWithSavedFiles(ctx)
 		if len(list.Backups) == 0 && list.clusterErr != nil {
 			a.warnOfUnlisted(list.Unlisted[1:])
 			return list.clusterErr
@@ -46,8 +48,12 @@ func (p *printer) printBackups(list []backupEntry) {
 	}
 	t := newTable(p.style, "name", "time", ">age", ">size", "occasion", "place")
 	for _, b := range list {
+		occasion := occasionText(b.Occasion)
+		if b.SavedFiles != nil {
+			occasion = savedFilesText(b.SavedFiles)
+		}
 		t.add(b.Name, b.Time.Local().Format(time.DateTime), ageText(b.Time), bytesText(uint64(b.SizeBytes)),
-			occasionText(b.Occasion), strings.Join(b.Places, ", "))
+			occasion, strings.Join(b.Places, ", "))
 	}
 	p.printf("%s", t)
 }
@@ -84,7 +90,7 @@ func (a backupCommands) get() *cobra.Command {
 	out := c.Flags().String("out", "", "the `FILE` to create (default: the backup's file name)")
 	force := forceFlag(c)
 	return a.remote(c, 0, func(ctx context.Context, client *api.Client, args []string) error {
-		if !backupfile.IsName(args[0]) {
+		if !backupfile.IsName(args[0]) && !isSavedName(args[0]) {
 			return errs.WithHint(usagef("%q is not the name of a backup", args[0]),
 				"`botnode backup list` shows the backups")
 		}

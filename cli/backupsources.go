@@ -36,6 +36,8 @@ type backupEntry struct {
 	Index     uint64    `json:"index,omitempty"`
 	Occasion  string    `json:"occasion"` // see api.OccasionScheduled; "" if it isn't known
 	Places    []string  `json:"places"`
+	// SavedFiles is set if the entry is no backup, but has only files of the worker.
+	SavedFiles *api.SavedFiles `json:"saved_files,omitempty"`
 }
 
 // backupListing has the backups that a command can see, and the places that it couldn't ask.
@@ -182,6 +184,11 @@ func (s *backupSources) fetch(ctx context.Context, nameOrPath string) (*fetchedB
 }
 
 func (s *backupSources) fetchFile(ctx context.Context, nameOrPath string) (*fetchedBackup, error) {
+	if isSavedName(nameOrPath) {
+		return nil, errs.WithHint(usagef("%s has only the bot's files, and is no backup", nameOrPath),
+			"`botnode files restore "+nameOrPath+"` puts them back, and `botnode files get PATH --backup "+
+				nameOrPath+"` fetches one")
+	}
 	if _, err := os.Lstat(nameOrPath); err == nil || !backupfile.IsName(nameOrPath) {
 		return openBackupFile(nameOrPath)
 	}

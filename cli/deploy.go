@@ -21,12 +21,24 @@ import (
 // deployCommands manage the code of a bot's worker.
 type deployCommands struct{ *caller }
 
-// deployFunc is the body of a command that needs an admin token with the deploy right. With --json, a result that isn't
-// nil is printed, even after an error.
+// deployFunc is the body of a command that changes the worker. With --json, a result that isn't nil is printed, even
+// after an error.
 type deployFunc func(ctx context.Context, n *anyNode, args []string) (result any, err error)
 
-// deploying makes run the body of c, and gives c the flags --json and --timeout.
+// deploying is following for a command that needs an admin token with the deploy right.
 func (a *caller) deploying(c *cobra.Command, run deployFunc) *cobra.Command {
+	return a.following(c, func(ctx context.Context, n *anyNode, args []string) (any, error) {
+		result, err := run(ctx, n, args)
+		if errors.Is(err, errs.ErrUnauthorized) {
+			err = errs.WithHint(fmt.Errorf("%w; this command needs one with the deploy right", errs.ErrUnauthorized),
+				access.HintDeploy)
+		}
+		return result, err
+	})
+}
+
+// following makes run the body of c, which follows a change through any node. It gives c --json and --timeout.
+func (a *caller) following(c *cobra.Command, run deployFunc) *cobra.Command {
 	asJSON := c.Flags().Bool("json", false, "print the outcome as JSON, and the progress on standard error")
 	timeout := c.Flags().Duration("timeout", 30*time.Minute, "how long to wait in all")
 	return a.remote(c, 0, func(ctx context.Context, client *api.Client, args []string) error {
@@ -42,11 +54,7 @@ func (a *caller) deploying(c *cobra.Command, run deployFunc) *cobra.Command {
 		n, stop := newAnyNode(ctx, &progress, client)
 		defer stop()
 		result, err := run(ctx, n, args)
-		switch {
-		case errors.Is(err, errs.ErrUnauthorized):
-			err = errs.WithHint(fmt.Errorf("%w; this command needs one with the deploy right", errs.ErrUnauthorized),
-				access.HintDeploy)
-		case err != nil && ctx.Err() != nil && n.reached:
+		if err != nil && ctx.Err() != nil && n.reached {
 			err = fmt.Errorf("stopped waiting (%w); the cluster goes on with what it has received", ctx.Err())
 			err = errs.WithHint(codedError{err, errs.ExitUnknown},
 				"`botnode releases` and `botnode worker status` show the progress")

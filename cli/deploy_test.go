@@ -220,7 +220,7 @@ func TestFilesAreNotReplacedInSilence(t *testing.T) {
 		b.as("ci")
 		b.must(os.Rename(b.dir+"/a.db-wal", b.dir+"/new.js"))
 		b.run(put+"/a.db", 2, "another version of data/a-wal", "--yes")
-		b.run(put+"/bot.js --yes", 0, "replaced data/a, data/a-wal; .*no node keeps it")
+		b.run(put+"/bot.js --yes", 0, "replaced data/a, data/a-wal; to undo this")
 		b.during(b.serves(1, 0), "deploy "+b.dir, 0, "new in this release: new.js\n", "the nodes have it")
 		b.commit(&fsm.ClaimFiles{Bot: DefaultBot, Node: b.lab.Node("joe").Self(), Rev: 4, Claim: 1})
 		b.as("ops")
@@ -232,7 +232,7 @@ func TestFilesAreNotReplacedInSilence(t *testing.T) {
 		b.during(func() {
 			b.await(func(bot *fsm.Bot) bool { return bot.Files.Put.Len() > 0 })
 			b.end(1, fsm.CopyGone, "")
-		}, put+"/a.db --yes --timeout 5s", 3, "on node joe, in botnode-aside.*or still in its place")
+		}, put+"/a.db --yes --timeout 5s", 3, "`botnode files restore saved-2`")
 	})
 }
 

@@ -214,7 +214,7 @@ func (r *rollout) putSecrets(ctx context.Context, names []string) error {
 			fewPaths(replaced))
 	}
 	r.printf("sending as secrets: %s\n", visible(strings.Join(names, ", ")))
-	if _, err := putFiles(ctx, r.anyNode, set); err != nil {
+	if _, err := putFiles(ctx, r.anyNode, set, api.FileClient.Put); err != nil {
 		return err
 	}
 	r.packed.Replicated = append(r.packed.Replicated, names...)

@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"path"
 	"strings"
 
@@ -11,10 +10,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/admin/filelist"
-	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/internal/filetar"
 	"github.com/botnode/botnode/internal/pack"
 	"github.com/botnode/botnode/internal/plural"
 )
@@ -24,7 +20,7 @@ type fileCommands struct{ *caller }
 
 func (a fileCommands) command() *cobra.Command {
 	return group("files", "Manage the worker's replicated files", nil,
-		a.add(), a.remove(), a.list(), a.get(), a.put(), a.acceptLoss(), a.forgetFiles())
+		a.add(), a.remove(), a.list(), a.get(), a.put(), a.restore(), a.acceptLoss(), a.forgetFiles())
 }
 
 // fileSource reads files from a node, or from a backup.
@@ -50,30 +46,13 @@ func (s *fileSource) list(ctx context.Context, c *api.Client, _ []string) (api.F
 		defer cancel()
 		return c.Files().List(ctx)
 	}
-	bot, err := s.readBackup(ctx, c)
+	v, err := s.backupSources(c, s.keyFile).openFiles(ctx, s.backup)
 	if err != nil {
 		return api.FileList{}, err
 	}
-	s.set = bot.Files.Set
-	out := filelist.Describe(bot)
-	out.Files = filelist.Of(s.set)
-	return out, nil
-}
-
-func (s *fileSource) readBackup(ctx context.Context, c *api.Client) (*fsm.Bot, error) {
-	b, err := s.backupSources(c, s.keyFile).open(ctx, s.backup)
-	if err != nil {
-		return nil, err
-	}
-	bot := c.Bot
-	names := b.State.BotNames()
-	if bot == "" && len(names) == 1 {
-		bot = names[0]
-	}
-	if found := b.State.Bot(bot); found != nil {
-		return found, nil
-	}
-	return nil, usagef("--bot must name one of the backup's bots: %s", orDash(strings.Join(names, ", ")))
+	s.set = v.set
+	v.list.Files = filelist.Of(v.set)
+	return v.list, nil
 }
 
 // get returns the files that name selects. list must have been called before, because list reads the backup.
@@ -85,10 +64,9 @@ func (s *fileSource) get(ctx context.Context, c *api.Client, name string) (files
 	if err != nil {
 		return fileset.Set{}, err
 	}
-	defer func() { _ = archive.Close() }()
-	set, err := filetar.Read(archive, fileset.Set{}, fileset.MaxBytes)
+	set, err := readArchive(archive)
 	if err != nil {
-		return set, fmt.Errorf("%w: the download has failed, and nothing was written: %w", errs.ErrUnreachable, err)
+		return set, err
 	}
 	return filelist.Select(set, name)
 }

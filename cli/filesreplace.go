@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"os"
+	"slices"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/fileset"
@@ -16,7 +18,7 @@ const editInPlace = "a put drops what the bot has written since the get; to lose
 // confirmPut returns the cluster's current files, and the paths among them that `files put` would replace. If any would
 // be replaced, it first asks the user for confirmation, unless yes is set.
 func (a fileCommands) confirmPut(
-	ctx context.Context, n *anyNode, put fileset.Set, yes bool,
+	ctx context.Context, n *anyNode, put fileset.Set, local string, yes bool,
 ) (list api.FileList, replaced []string, err error) {
 	err = n.ask(ctx, func(ctx context.Context, c *api.Client) (err error) {
 		list, err = c.Files().Sums(ctx)
@@ -27,12 +29,42 @@ func (a fileCommands) confirmPut(
 	}
 	// As a warning, the reason is also seen without a terminal.
 	a.warnf("the cluster has another version of %s\n", visible(fewPaths(replaced)))
+	a.warnf("the cluster's: %s, in use; yours: %s%s\n",
+		bytesText(sizeOfFiles(list.Files, replaced)), bytesText(uint64(put.Size())), changedText(local))
 	if list.Worker.Where != "" {
 		a.warnf("%s\n", editInPlace)
 	}
 	asker := *a.caller
 	asker.printer = n.printer // keeps the prompt out of --json
 	return list, replaced, asker.confirm("This replaces it, with all that the bot has written there.", "replace")
+}
+
+func sizeOfFiles(files []api.File, sortedPaths []string) (size uint64) {
+	for _, f := range files {
+		if _, found := slices.BinarySearch(sortedPaths, cmp.Or(string(f.RawPath), f.Path)); found {
+			size += uint64(f.SizeBytes)
+		}
+	}
+	return size
+}
+
+// changedText says when a local file was last changed. A folder's own time says nothing about its files.
+func changedText(local string) string {
+	info, err := os.Stat(local)
+	if err != nil || info.IsDir() {
+		return ""
+	}
+	return ", changed " + ageText(info.ModTime()) + " ago"
+}
+
+// savedByLastPut returns the name under which the cluster has saved what its last put has replaced, or "".
+func savedByLastPut(list *api.FileList) string {
+	for _, saved := range list.Saved {
+		if saved.Put == list.LastPut {
+			return saved.Name
+		}
+	}
+	return ""
 }
 
 // replacedBy returns the paths of the files that a put changes or deletes. Putting an SQLite database deletes the

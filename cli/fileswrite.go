@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"math/rand/v2"
 
 	"github.com/spf13/cobra"
@@ -39,12 +40,12 @@ func (a fileCommands) put() *cobra.Command {
 		if err != nil {
 			return nil, err
 		}
-		before, replaced, err := a.confirmPut(ctx, n, set, *yes)
+		before, replaced, err := a.confirmPut(ctx, n, set, cmp.Or(*from, args[0]), *yes)
 		if err != nil {
 			return nil, err
 		}
 		n.printf("sending %s (%s)\n", visible(name), amountText(set.Files(), set.Size()))
-		now, err := putFiles(ctx, n, set)
+		now, err := putFiles(ctx, n, set, api.FileClient.Put)
 		if err != nil {
 			return nil, err
 		}
@@ -53,12 +54,13 @@ func (a fileCommands) put() *cobra.Command {
 			n.printf("%s is replicated from now on\n", visible(name))
 			tellOfUnreplicatedVersion(n, name, before.Node)
 		}
-		if before.Worker.Where != "" || now.Worker.Where != "" || now.Worker.Starting {
-			now, err = awaitWorker(ctx, n, now.Worker.Crashes)
-		} else {
-			n.printf("the worker isn't running, and gets the files at its next start\n")
+		saved := savedByLastPut(&now)
+		if saved != "" {
+			n.printf("replaced %s; to undo this within 7 days, run `botnode files restore %s`\n",
+				visible(fewPaths(replaced)), visible(saved))
 		}
-		if len(replaced) > 0 {
+		now, err = awaitWorkerAfterPut(ctx, n, &before, now)
+		if len(replaced) > 0 && saved == "" { // the cluster holds older rules
 			n.printf("replaced %s; %s\n", visible(fewPaths(replaced)), visible(keptText(before.Node, now.Worker.Where)))
 		}
 		if err == nil {
@@ -77,14 +79,17 @@ func tellOfUnreplicatedVersion(n *anyNode, path, last string) {
 	}
 }
 
+// putRequest is api.FileClient.Put, or a restore.
+type putRequest func(c api.FileClient, ctx context.Context, archive io.Reader, id uint64) (number uint64, err error)
+
 // putFiles uploads set, and returns once its files are among the replicated files, or have been refused.
-func putFiles(ctx context.Context, n *anyNode, set fileset.Set) (now api.FileList, err error) {
+func putFiles(ctx context.Context, n *anyNode, set fileset.Set, send putRequest) (now api.FileList, err error) {
 	var number uint64
 	id := rand.Uint64() | 1
 	err = n.upload(ctx, func(ctx context.Context, c *api.Client) (err error) {
 		archive := filetar.Stream(set, nil)
 		defer func() { _ = archive.Close() }()
-		number, err = c.Files().Put(ctx, archive, id)
+		number, err = send(c.Files(), ctx, archive, id)
 		return err
 	})
 	if err != nil {
@@ -107,6 +112,17 @@ func putFiles(ctx context.Context, n *anyNode, set fileset.Set) (now api.FileLis
 			"`botnode files list` shows the files")
 	}
 	return now, err
+}
+
+// awaitWorkerAfterPut waits for the worker if a put has restarted it. before and now are from before and after the put.
+func awaitWorkerAfterPut(
+	ctx context.Context, n *anyNode, before *api.FileList, now api.FileList,
+) (api.FileList, error) {
+	if before.Worker.Where != "" || now.Worker.Where != "" || now.Worker.Starting {
+		return awaitWorker(ctx, n, now.Worker.Crashes)
+	}
+	n.printf("the worker isn't running, and gets the files at its next start\n")
+	return now, nil
 }
 
 // awaitWorker waits until the worker has started with the new files, or keeps crashing. crashes is the worker's count
@@ -166,12 +182,12 @@ func (a fileCommands) acceptLoss() *cobra.Command {
 func (a fileCommands) forgetFiles() *cobra.Command {
 	c := &cobra.Command{
 		Use: "forget", Short: "Drop the cluster's copy of the files", Args: exactly(),
-		Long: "Drop the cluster's copy of all replicated files. The nodes' disks keep theirs. " +
+		Long: "Drop the cluster's copy of all replicated files, and its saved files. The nodes' disks keep theirs. " +
 			"Only the paths of the nodes' --files are still replicated, from the node that ran the worker last. " +
 			"It is refused while the worker runs on a node with --files. Needs the admin right.",
 	}
 	warning := func(list *api.FileList) (string, error) {
-		return fmt.Sprintf("This drops the cluster's copy of the worker's files (%s).",
+		return fmt.Sprintf("This drops the cluster's copy of the worker's files (%s), and all saved files.",
 			amountText(list.Count, list.SizeBytes)), nil
 	}
 	return a.reset(c, warning, api.FileClient.Forget, "the cluster has dropped its copy of the files")

@@ -38,6 +38,10 @@ func (l *migrationLog) show(ctx context.Context, c *api.Client, r api.Release) {
 	}
 	if r.Migration == api.MigrationDone {
 		l.printf("%s: the migration has succeeded\n", visible(l.node))
+		if r.SavedFiles != "" {
+			l.printf("the files from just before it are kept for 7 days: `botnode files restore %s` puts them back\n",
+				visible(r.SavedFiles))
+		}
 		l.isOver = true
 	}
 }
@@ -57,9 +61,14 @@ func (r *rollout) warnOfMigration(flag, command string) {
 // warnOfMigratedFiles says that the release which is to run finds the data as a newer release's migration has left it.
 func (r *rollout) warnOfMigratedFiles(toRun uint64) {
 	for _, release := range r.list.Releases {
-		if release.Number > toRun && release.Migration == api.MigrationDone {
-			r.warnf("the migration of release %d isn't undone; `botnode exec --stop -- COMMAND` can run its reverse\n",
-				release.Number)
+		if release.Number <= toRun || release.Migration != api.MigrationDone {
+			continue
+		}
+		r.warnf("the migration of release %d isn't undone; `botnode exec --release %[1]d -- COMMAND` can run "+
+			"its reverse\n", release.Number)
+		if release.SavedFiles != "" {
+			r.warnf("`botnode files restore %s` puts back the files from just before that migration\n",
+				visible(release.SavedFiles))
 		}
 	}
 }

@@ -127,12 +127,18 @@ func (f FileClient) archive(ctx context.Context, q url.Values) (io.ReadCloser, e
 // are replicated from then on. Put needs AdminDeploy. id makes the call safe to repeat, like DeployOptions.ID. Put
 // returns the number of the put, which Summary then reports in FileList.LastPut or FileList.DroppedPut.
 func (f FileClient) Put(ctx context.Context, archive io.Reader, id uint64) (number uint64, err error) {
-	return f.Replace(ctx, archive, id, nil)
+	return f.c.upload(ctx, "/files", archive, url.Values{"id": {wire.Number(id)}})
 }
 
-// Replace is Put, but also removes the files in paths that the archive lacks. Symbolic links stay.
-func (f FileClient) Replace(ctx context.Context, archive io.Reader, id uint64, paths []string) (uint64, error) {
-	return f.c.upload(ctx, "/files", archive, url.Values{"id": {wire.Number(id)}, "replace": paths})
+// PlanRestore is to Restore what Sums is to Put.
+func (f FileClient) PlanRestore(ctx context.Context) (out FileList, err error) {
+	return out, f.c.get(ctx, "/files/restore", nil, &out)
+}
+
+// Restore is Put, but also removes the files in paths that the archive lacks, except for symbolic links. Like the
+// restore of a backup, it needs AdminAll, and nodes that accept deploys or have the paths in --files.
+func (f FileClient) Restore(ctx context.Context, archive io.Reader, id uint64, paths []string) (uint64, error) {
+	return f.c.upload(ctx, "/files/restore", archive, url.Values{"id": {wire.Number(id)}, "replace": paths})
 }
 
 // Add has the cluster replicate further paths, and thereby restarts the worker. Their files are taken from the node

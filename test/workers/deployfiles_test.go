@@ -78,7 +78,7 @@ func TestDeployKeepsTheFiles(t *testing.T) {
 	p.write("new.json", "put")
 	p.run(2, "files", "put", "settings.json", "--from", "new.json")
 	last := p.host()
-	kept := "on node " + last + ", in botnode-aside"
+	kept := "`botnode files restore saved-1`"
 	if out := p.run(0, "files", "put", "settings.json", "--from", "new.json", "--yes"); !strings.Contains(out, kept) {
 		t.Errorf("want %q in:\n%s", kept, out)
 	}

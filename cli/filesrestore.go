@@ -1,0 +1,279 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/admin/filelist"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/filekind"
+	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/pack"
+)
+
+// shownChanges is how many changed files a restore lists.
+const shownChanges = 20
+
+func (a fileCommands) restore() *cobra.Command {
+	c := &cobra.Command{
+		Use: "restore NAME|TIME [PATH]", Short: "Put back the replicated files, or one of them, as they were earlier",
+		Args: func(c *cobra.Command, args []string) error {
+			if len(args) == 0 || len(args) > 2 {
+				return errs.WithHint(usagef("expected a backup's NAME or a TIME, and at most one PATH"), hintBackupList)
+			}
+			return nil
+		},
+		Long: "Put back the replicated files from a backup or from saved files, and change nothing else. " +
+			"NAME is from `botnode backup list`, or is a backup's file. " +
+			"A TIME, such as 2h or \"2026-03-01 14:30\", means the newest copy that is at least so old. " +
+			"Files that the bot has made since are removed. PATH limits the restore to one file or folder.\n\n" +
+			"The command shows what would change, and asks. The worker then stops, the cluster saves the files " +
+			"as they are, and the worker starts again. The command prints how to undo it. " +
+			"Exits with 5 if the worker doesn't get ready. Needs the admin right.",
+		Example: "  botnode files restore 2h\n  botnode files restore saved-3 data/bot.db",
+	}
+	yes := c.Flags().Bool("yes", false, "skip the confirmation prompt")
+	dryRun := c.Flags().Bool("dry-run", false, "only show what would change")
+	keyFile := c.Flags().String("key-file", "", keyFileUsage)
+	return a.following(c, func(ctx context.Context, n *anyNode, args []string) (any, error) {
+		asker := *a.caller
+		asker.printer = n.printer // keeps the plan and the prompt out of --json
+		r := &filesRestore{caller: &asker, node: n}
+		if err := r.plan(ctx, args, *keyFile); err != nil {
+			return nil, err
+		}
+		if len(r.changes) == 0 {
+			r.printf("the files are as in %s already; nothing was changed\n", visible(r.from.name))
+			return r.result(), nil
+		}
+		r.show(ctx)
+		if *dryRun {
+			return r.result(), nil
+		}
+		if !*yes {
+			if err := r.confirm("The bot stops for this. Its present files are saved first.", "restore"); err != nil {
+				return nil, err
+			}
+		}
+		err := r.run(ctx)
+		return r.result(), err
+	})
+}
+
+// filesRestore is one run of `botnode files restore`.
+type filesRestore struct {
+	*caller
+	node    *anyNode
+	now     api.FileList // the cluster's files, with their sums
+	from    *filesVersion
+	paths   []string    // whose files are replaced as a whole; none for the files from before a put
+	put     fileset.Set // what is sent
+	links   []string    // the symbolic links of from that the cluster lacks, and that no put can carry
+	changes []fileChange
+	undo    string // the name of the saved files that undo the restore
+}
+
+// fileChange is a file that a restore adds, replaces or removes. A size is nil where there is no such file.
+type fileChange struct {
+	Path     string `json:"path"`
+	Now      *int64 `json:"size_bytes_now"`
+	Restored *int64 `json:"size_bytes_restored"`
+}
+
+func (r *filesRestore) result() any {
+	return map[string]any{
+		"from": r.from.name, "time": r.from.at, "changes": append([]fileChange{}, r.changes...), "undo": r.undo,
+		"worker": r.now.Worker,
+	}
+}
+
+// plan reads the present files and the earlier ones, and finds the changes.
+func (r *filesRestore) plan(ctx context.Context, args []string, keyFile string) error {
+	err := r.node.ask(ctx, func(ctx context.Context, c *api.Client) (err error) {
+		r.now, err = c.Files().PlanRestore(ctx)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if r.now.Unreplicated != "" {
+		err := fmt.Errorf("%w: the present files can't be saved, because they aren't replicated now: %s",
+			errs.ErrRefused, r.now.Unreplicated)
+		return errs.WithHint(err, "`botnode exec --stop -- COMMAND` can remove the cause on node "+r.now.Node)
+	}
+	wanted := r.now.Paths
+	if len(args) == 2 {
+		path, err := pack.CleanPath(args[1])
+		if err != nil {
+			return &usageError{err}
+		}
+		wanted = []string{path}
+	}
+	sources := r.backupSources(&r.node.client, keyFile)
+	name := args[0]
+	if _, noFile := os.Lstat(name); noFile != nil {
+		if at, isTime := parsePastTime(name); isTime {
+			if name, err = sources.newestBefore(ctx, at, wanted); err != nil {
+				return err
+			}
+		}
+	}
+	if r.from, err = sources.openFiles(ctx, name); err != nil {
+		return err
+	}
+	r.choose(wanted)
+	if r.put.Len() == 0 {
+		err := fmt.Errorf("%w: %s has no file of %s", errs.ErrRefused, name, orDash(fewPaths(wanted)))
+		return errs.WithHint(err, "`botnode files list --backup "+name+"` shows its files")
+	}
+	r.compare()
+	return nil
+}
+
+// choose takes the files in the wanted paths from the earlier version. A path that wasn't replicated at that time is
+// left as it is.
+func (r *filesRestore) choose(wanted []string) {
+	complete := slices.DeleteFunc(slices.Clone(r.from.list.Paths), func(path string) bool {
+		return slices.Contains(r.from.list.NewPaths, path)
+	})
+	var both []string
+	for _, path := range slices.Concat(wanted, complete) {
+		if fileset.Covers(wanted, path) && fileset.Covers(complete, path) {
+			both = append(both, path)
+		}
+	}
+	r.paths = fileset.Roots(both)
+	files := fileset.Changes{}
+	for f := range r.from.set.All() {
+		switch {
+		case !fileset.Covers(wanted, f.Path):
+		case f.Kind == fileset.Link:
+			r.links = append(r.links, f.Path)
+		default:
+			files[f.Path] = f
+		}
+	}
+	r.put = fileset.Set{}.With(files)
+}
+
+// compare lists the files that the restore changes.
+func (r *filesRestore) compare() {
+	present := map[string]api.File{}
+	outline := fileset.Changes{} // the present files without their contents
+	for _, f := range r.now.Files {
+		path := cmp.Or(string(f.RawPath), f.Path)
+		present[path] = f
+		outline[path] = &fileset.File{Path: path, Kind: filelist.KindOf(f)}
+	}
+	r.links = slices.DeleteFunc(r.links, func(path string) bool {
+		return present[path].Sum == r.from.set.Contents(path).Sum().String()
+	})
+	_, replaced := fsm.AfterPut(fileset.Set{}.With(outline), r.put, r.paths)
+	changes := map[string]fileChange{}
+	for f := range replaced.All() {
+		if f.Kind != fileset.Folder {
+			changes[f.Path] = fileChange{Path: f.Path, Now: new(present[f.Path].SizeBytes)}
+		}
+	}
+	for f := range r.put.All() {
+		old, exists := present[f.Path]
+		switch {
+		case f.Kind == fileset.Folder:
+		case exists && old.Sum == f.Sum().String() && filelist.KindOf(old) == f.Kind:
+			delete(changes, f.Path)
+		default:
+			changes[f.Path] = fileChange{Path: f.Path, Now: changes[f.Path].Now, Restored: new(f.Size())}
+		}
+	}
+	for _, path := range slices.Sorted(maps.Keys(changes)) {
+		r.changes = append(r.changes, changes[path])
+	}
+}
+
+// show prints the changes, and warns of what else the user should know before he agrees.
+func (r *filesRestore) show(ctx context.Context) {
+	r.printf("%s is from %s, %s ago. These files differ:\n\n",
+		visible(r.from.name), r.from.at.Local().Format(time.DateTime), ageText(r.from.at))
+	t := newTable(r.style, "path", ">now", ">restored")
+	for _, c := range r.changes[:min(len(r.changes), shownChanges)] {
+		t.add(c.Path, sizeOrNone(c.Now), sizeOrNone(c.Restored))
+	}
+	r.printf("%s", t)
+	if more := len(r.changes) - shownChanges; more > 0 {
+		r.printf("and %d more, which --dry-run --json lists\n", more)
+	}
+	r.printf("\n")
+	if why := r.from.list.Unreplicated; why != "" {
+		r.warnf("these files are older than the backup, because they weren't being replicated: %s\n", visible(why))
+	}
+	if len(r.links) > 0 {
+		r.warnf("symbolic links aren't restored: %s\n", visible(fewPaths(r.links)))
+	}
+	for _, c := range r.changes {
+		if filekind.Is(c.Path, filekind.Secret) {
+			r.warnf("%s gets its earlier secrets back; name a PATH to restore only that\n", visible(c.Path))
+		}
+	}
+	r.warnOfMigrations(ctx)
+}
+
+func sizeOrNone(size *int64) string {
+	if size == nil {
+		return "no file"
+	}
+	return bytesText(uint64(*size))
+}
+
+// warnOfMigrations names the migrations whose work the restore undoes, since their releases' code may need it.
+func (r *filesRestore) warnOfMigrations(ctx context.Context) {
+	var list api.ReleaseList
+	err := r.node.ask(ctx, func(ctx context.Context, c *api.Client) (err error) {
+		list, err = c.Releases().List(ctx)
+		return err
+	})
+	if err != nil {
+		r.warnf("can't tell whether a migration has run since: %s\n", visible(err.Error()))
+	}
+	for _, release := range list.Releases {
+		if release.Migration != api.MigrationDone || release.Number <= r.from.lastMigration {
+			continue
+		}
+		cure := "give --migrate again when you deploy that code"
+		if release.Number <= list.Current {
+			cure = "the code stays; if it needs the migration, go on with `botnode rollback`, or deploy with --migrate"
+		}
+		r.warnf("these files are from before the migration of release %d: %s\n", release.Number, cure)
+	}
+}
+
+// run replaces the files, and waits for the worker.
+func (r *filesRestore) run(ctx context.Context) error {
+	n := r.node
+	r.printf("sending %s\n", amountText(r.put.Files(), r.put.Size()))
+	restore := func(c api.FileClient, ctx context.Context, archive io.Reader, id uint64) (uint64, error) {
+		return c.Restore(ctx, archive, id, r.paths)
+	}
+	now, err := putFiles(ctx, n, r.put, restore)
+	if err != nil {
+		return err
+	}
+	r.printf("the cluster has the files of %s\n", visible(r.from.name))
+	if r.undo = savedByLastPut(&now); r.undo != "" {
+		r.printf("to undo this within 7 days, run `botnode files restore %s`\n", visible(r.undo))
+	}
+	if r.now, err = awaitWorkerAfterPut(ctx, n, &r.now, now); err != nil {
+		return err
+	}
+	r.backUpProject(ctx, &n.client, n.printer, api.OccasionFiles)
+	return nil
+}

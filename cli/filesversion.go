@@ -1,0 +1,184 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/admin/filelist"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/filetar"
+	"github.com/botnode/botnode/internal/userinput"
+)
+
+const hintBackupList = "`botnode backup list` shows what there is"
+
+// filesVersion is an earlier version of a worker's files: saved files, or those in a backup.
+type filesVersion struct {
+	name string
+	at   time.Time
+	// list describes the files. Its Paths are those for which set is complete.
+	list          api.FileList
+	set           fileset.Set
+	lastMigration uint64
+}
+
+// openFiles reads the files of the backup or the saved files with a name, or of the backup at a path.
+func (s *backupSources) openFiles(ctx context.Context, name string) (*filesVersion, error) {
+	if isSavedName(name) {
+		return s.openSavedFiles(ctx, name)
+	}
+	b, err := s.open(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	bot, err := botOfBackup(b.State, s.client.Bot)
+	if err != nil {
+		return nil, err
+	}
+	v := &filesVersion{
+		name: name, at: b.Header.Created, list: filelist.Describe(bot), set: bot.FilesOutsideMigration(),
+		lastMigration: bot.Releases.LastMigration(),
+	}
+	v.list.Count = v.set.Files()
+	v.list.SizeBytes = v.set.Size()
+	return v, nil
+}
+
+// isSavedName reports whether an argument names saved files. A file with such a name on this computer comes first.
+func isSavedName(name string) bool {
+	_, err := os.Lstat(name)
+	return err != nil && strings.HasPrefix(name, api.SavedPrefix)
+}
+
+func botOfBackup(s *fsm.State, name string) (*fsm.Bot, error) {
+	names := s.BotNames()
+	if name == "" && len(names) == 1 {
+		name = names[0]
+	}
+	if found := s.Bot(name); found != nil {
+		return found, nil
+	}
+	return nil, usagef("--bot must name one of the backup's bots: %s", orDash(strings.Join(names, ", ")))
+}
+
+func (s *backupSources) savedFiles(ctx context.Context) ([]api.SavedFiles, error) {
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	return s.client.Files().Saved(ctx)
+}
+
+func (s *backupSources) openSavedFiles(ctx context.Context, name string) (*filesVersion, error) {
+	all, err := s.savedFiles(ctx)
+	if err != nil {
+		return nil, err
+	}
+	i := slices.IndexFunc(all, func(saved api.SavedFiles) bool { return saved.Name == name })
+	if i < 0 {
+		return nil, filelist.NoSavedFiles(name)
+	}
+	archive, err := s.client.Files().GetSaved(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	set, err := readArchive(archive)
+	saved := all[i]
+	return &filesVersion{
+		name: name, at: savedAt(saved), set: set, lastMigration: saved.LastMigration,
+		list: api.FileList{Paths: saved.Paths, Count: saved.Count, SizeBytes: saved.SizeBytes},
+	}, err
+}
+
+// readArchive reads the files that a node sends, and closes the archive.
+func readArchive(archive io.ReadCloser) (fileset.Set, error) {
+	defer func() { _ = archive.Close() }()
+	set, err := filetar.Read(archive, fileset.Set{}, fileset.MaxBytes)
+	if err != nil {
+		return set, fmt.Errorf("%w: the download has failed, and nothing was written: %w", errs.ErrUnreachable, err)
+	}
+	return set, nil
+}
+
+func savedAt(saved api.SavedFiles) time.Time {
+	if saved.CreatedMS == 0 {
+		return time.Now().UTC()
+	}
+	return time.UnixMilli(saved.CreatedMS).UTC()
+}
+
+// listWithSavedFiles is list with a further entry for each version of the saved files.
+func (s *backupSources) listWithSavedFiles(ctx context.Context) backupListing {
+	list := s.list(ctx)
+	if list.clusterErr != nil {
+		return list
+	}
+	all, err := s.savedFiles(ctx)
+	if err != nil {
+		list.Unlisted = append(list.Unlisted, api.UnlistedPlace{Place: "the saved files", Why: err.Error()})
+	}
+	for _, saved := range slices.Backward(all) {
+		list.Backups = append(list.Backups, backupEntry{
+			Name: saved.Name, Time: savedAt(saved), SizeBytes: saved.SizeBytes, Occasion: "before_" + saved.Cause,
+			Places: []string{"all nodes"}, SavedFiles: &saved,
+		})
+	}
+	slices.SortStableFunc(list.Backups, func(x, y backupEntry) int { return y.Time.Compare(x.Time) })
+	return list
+}
+
+// savedFilesText says which files were saved, and before what.
+func savedFilesText(saved *api.SavedFiles) string {
+	if saved.Cause == api.SavedForMigration {
+		return fmt.Sprintf("the files before the migration of release %d", saved.Release)
+	}
+	what := fewPaths(saved.Paths)
+	if len(saved.Paths) == 0 {
+		what = saved.FirstPath
+		if saved.Count > 1 {
+			what += fmt.Sprintf(" and %d more", saved.Count-1)
+		}
+	}
+	return fmt.Sprintf("%s before `files %s`", what, saved.Cause)
+}
+
+// parsePastTime reads an age such as 2h, or a time such as "2026-03-01 14:30" in this computer's zone.
+func parsePastTime(text string) (at time.Time, ok bool) {
+	if age, err := userinput.Duration(strings.TrimSuffix(text, " ago")); err == nil && age > 0 {
+		return time.Now().Add(-age), true
+	}
+	for _, layout := range []string{time.RFC3339, time.DateTime, "2006-01-02 15:04", time.DateOnly} {
+		if at, err := time.ParseInLocation(layout, text, time.Local); err == nil {
+			// The list shows whole seconds, and its times are to name their own rows.
+			return at.Add(time.Second - time.Nanosecond), true
+		}
+	}
+	return time.Time{}, false
+}
+
+// newestBefore returns the name of the newest version that isn't newer than a time, and has all of some paths.
+func (s *backupSources) newestBefore(ctx context.Context, at time.Time, paths []string) (string, error) {
+	list := s.listWithSavedFiles(ctx)
+	s.warnOfUnlisted(list.Unlisted)
+	whole := slices.DeleteFunc(list.Backups, func(e backupEntry) bool {
+		return e.SavedFiles != nil && len(fileset.Uncovered(e.SavedFiles.Paths, paths)) > 0
+	})
+	for _, e := range whole {
+		if !e.Time.After(at) {
+			return e.Name, nil
+		}
+	}
+	if len(whole) == 0 {
+		return "", errs.WithHint(fmt.Errorf("%w: there is no backup", errs.ErrRefused), hintBackupList)
+	}
+	oldest := whole[len(whole)-1]
+	err := fmt.Errorf("%w: no backup is from %s or earlier; the oldest is %s, from %s ago",
+		errs.ErrRefused, at.Local().Format(time.DateTime), oldest.Name, ageText(oldest.Time))
+	return "", errs.WithHint(err, hintBackupList)
+}
