@@ -8,7 +8,9 @@ import (
 	"net/netip"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -36,9 +38,10 @@ func (a *app) setupCommand() *cobra.Command {
 	}
 	var o setup.Options
 	fs := c.Flags()
-	fs.Bool("yes", false, "don't ask; it implies none of --remove, --upgrade and --restore")
+	fs.Bool("yes", false, "don't ask; it implies none of --from, --remove, --upgrade and --restore")
 	fs.BoolVar(&o.DryRun, "dry-run", false, "show the plan and the problems, and change nothing")
-	fs.String("from", "", "take the bot's data and secrets from `HOST:DIR`, where it has run so far")
+	fs.String("from", "",
+		"take the bot's data and secrets from `HOST:DIR`, where it has run so far; . for this folder")
 	fs.StringArray("files", nil,
 		"`PATH` of the bot's data, to replicate; may be repeated; '' for none (default: a guess)")
 	fs.String("install", "", "shell `COMMAND` that installs the dependencies, as in botnode deploy")
@@ -80,7 +83,8 @@ func readSetupFlags(o *setup.Options, cmd *cobra.Command, args []string) (err er
 	if o.Remove, err = ssh.ParseHosts(repeated(fs, "remove")); err != nil {
 		return usagef("--remove: %w", err)
 	}
-	if fs.Changed("from") {
+	o.FromHere = text(fs, "from") == "."
+	if fs.Changed("from") && !o.FromHere {
 		if o.From, err = setup.ParseFolder(text(fs, "from")); err != nil {
 			return usagef("--from: %w", err)
 		}
@@ -171,10 +175,15 @@ func (a *app) runSetup(ctx context.Context, o setup.Options, yes bool) (err erro
 		}
 		return plain, nil
 	}
+	o.SizeAndAge = func(bytes int64, changed time.Time) string {
+		return bytesText(uint64(max(bytes, 0))) + ", changed " + timeAgo(changed.UnixMilli())
+	}
 	o.Confirm = a.confirmPlan
+	o.Choose = a.askForNumber
 	input := a.stdin
 	if yes {
 		o.Confirm = nil
+		o.Choose = nil
 		input = nil
 	}
 	o.Deploy = func(ctx context.Context, c *api.Client, flags []string) error {
@@ -214,6 +223,22 @@ func (a *app) confirmPlan(ctx context.Context) error {
 		return fmt.Errorf("%w: not confirmed; nothing was changed", errs.ErrRefused)
 	}
 	return nil
+}
+
+// askForNumber asks until the user types a number from 1 to most. It returns 0 if nobody answers.
+func (a *app) askForNumber(ctx context.Context, question string, most int) int {
+	for answers := a.answers(); answers != nil; {
+		a.printf("%s [1-%d] ", question, most)
+		line, err := readLine(ctx, answers)
+		if number, _ := strconv.Atoi(strings.TrimSpace(line)); number >= 1 && number <= most {
+			return number
+		}
+		if err != nil { // /dev/null looks like a terminal
+			a.printf("\n")
+			break
+		}
+	}
+	return 0
 }
 
 // deployThrough runs `botnode deploy` at the node of a client, whatever the user's variables say.

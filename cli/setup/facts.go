@@ -16,10 +16,13 @@ type facts struct {
 	// binaries says where this program's version can be had for Linux, by Go's name of the processor.
 	binaries map[string]binarySource
 
-	bot         *botFolder
-	botID       string // see botOf
-	hasToken    bool
-	localRivals []rival
+	bot      *botFolder
+	botID    string // see botOf
+	hasToken bool
+	// oldHere and oldAtFrom are what this computer and the host of --from have of the bot.
+	oldHere, oldAtFrom oldBot
+	// copies are explained at findCopies. There are none unless the run is to bring the bot's data.
+	copies []*dataCopy
 
 	known       project.Secrets
 	fileHosts   []ssh.Host // of the project file; none if there is no such file
@@ -83,6 +86,13 @@ func (f *facts) isEmpty() bool {
 
 // hasServed reports whether the bot has run in the hosts' cluster.
 func (f *facts) hasServed() bool { return f.cluster != nil && f.cluster.served }
+
+// bringsData reports whether the bot's data is to come from a folder.
+func (f *facts) bringsData() bool {
+	lacksLeader := f.cluster == nil && len(f.members()) > 0
+	restores := f.request.Restore && f.isEmpty()
+	return !lacksLeader && !restores && !f.hasServed() && f.bot.err == nil
+}
 
 // firstRecord returns what setup has installed on the first member, or nil.
 func (f *facts) firstRecord() *record {

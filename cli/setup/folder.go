@@ -30,19 +30,20 @@ type botFolder struct {
 	build *string // the value for the deploy's --build, or nil
 	notes []string
 
-	source source   // has the data and the secrets
-	data   []string // the paths to replicate; the source may lack some
-	// secretFiles are replicated too.
-	secretFiles []string
-
-	// serverToken and rivals are the bot's token and its processes on the old server.
-	serverToken string
-	rivals      []rival
+	packed *pack.Packed // nil if the folder can't be packed
+	// named has the paths of --files. It is nil without that flag.
+	named []string
+	// dataCopy is that of --from, or else this folder's.
+	dataCopy
+	serverToken string // the bot's token on the old server
 }
 
 // readBotFolder returns an error only if it can't read the old server, or if --files is wrong.
 func readBotFolder(ctx context.Context, o *Options) (b *botFolder, err error) {
-	b = &botFolder{source: localFolder(o.Dir), build: o.Build}
+	b = &botFolder{dataCopy: dataCopy{source: localFolder(o.Dir)}, build: o.Build}
+	if o.Files != nil {
+		b.named = []string{}
+	}
 	if o.From != nil {
 		b.source = o.From
 	}
@@ -54,31 +55,45 @@ func readBotFolder(ctx context.Context, o *Options) (b *botFolder, err error) {
 		if err != nil {
 			return nil, badRequest("name a file or a folder inside the bot's folder", "--files: %v", err)
 		}
-		b.data = append(b.data, name)
+		b.named = append(b.named, name)
 	}
-	packed := b.readCode(ctx, o)
-	if packed == nil {
+	if b.packed = b.readCode(ctx, o); b.packed == nil {
 		return b, nil
 	}
-	files, rivals, err := b.source.list(ctx)
-	if err != nil {
-		return nil, err
+	if b.dataCopy = *b.readCopy(ctx, b.source); b.unreadable != nil {
+		return nil, b.unreadable
 	}
-	b.rivals = rivals
-	b.secretFiles = secretsAmong(files, packed)
-	for _, name := range packed.Secrets() {
-		if !slices.Contains(files, name) {
+	for _, name := range b.packed.Secrets() {
+		if !slices.Contains(b.secretFiles, name) {
 			b.notes = append(b.notes, fmt.Sprintf("%s has no %s, and this folder's isn't sent", b.source, name))
 		}
 	}
-	if o.Files == nil {
-		b.data = proposeData(files, packed.Set, b.secretFiles)
-	}
-	b.data = fileset.Roots(b.data)
 	if o.From == nil {
 		return b, nil
 	}
 	return b, b.findServerToken(ctx)
+}
+
+// readCopy finds the bot's data and secrets in a folder.
+func (b *botFolder) readCopy(ctx context.Context, from source) *dataCopy {
+	c := &dataCopy{source: from, data: b.named}
+	if c.files, c.unreadable = from.list(ctx); c.unreadable != nil {
+		return c
+	}
+	slices.SortFunc(c.files, func(x, y fileInfo) int { return strings.Compare(x.name, y.name) })
+	var names []string
+	for _, f := range c.files {
+		names = append(names, f.name)
+	}
+	c.secretFiles = secretsAmong(names, b.packed)
+	if b.named == nil {
+		c.data = proposeData(names, b.packed.Set, c.secretFiles)
+	}
+	c.data = fileset.Roots(c.data)
+	// A database's -shm has no data, and changes when the database is only read.
+	isIndex := func(f fileInfo) bool { return strings.HasSuffix(f.name, "-shm") }
+	c.files = slices.DeleteFunc(c.filesIn(slices.Concat(c.data, c.secretFiles)...), isIndex)
+	return c
 }
 
 // readCode finds out what a deploy would send, and what that needs. It returns nil if the folder can't be packed.
@@ -88,7 +103,7 @@ func (b *botFolder) readCode(ctx context.Context, o *Options) *pack.Packed {
 		install = *o.Install
 	}
 	packed, err := pack.Release(ctx, pack.Options{
-		Dir: o.Dir, Include: o.Include, Replicated: b.data, MaxBytes: fsm.MaxReleaseBytes,
+		Dir: o.Dir, Include: o.Include, Replicated: b.named, MaxBytes: fsm.MaxReleaseBytes,
 	})
 	if err != nil {
 		b.needs, _ = needsOf(fileset.Set{}, o.Command, install) // without files, nothing can be wrong with them

@@ -30,13 +30,20 @@ func (r *run) look(ctx context.Context) (*facts, error) {
 		m.err = ssh.Greet(ctx, m.host)
 	}
 	var all sync.WaitGroup
-	all.Go(func() { f.localRivals = r.localRivals(ctx) })
+	all.Go(func() { f.oldHere = r.oldBotHere(ctx) })
+	var fromErr error
+	if r.From != nil {
+		all.Go(func() { f.oldAtFrom, fromErr = r.From.oldBot(ctx, r.mark()) })
+	}
 	for _, m := range f.machines {
 		if m.err == nil {
 			all.Go(func() { m.err = r.lookAt(ctx, m) })
 		}
 	}
 	all.Wait()
+	if fromErr != nil {
+		return nil, fromErr
+	}
 	for _, m := range f.machines {
 		m.name(r.Addrs[m.host.Name])
 		f.binaries[m.arch()] = r.binaries.find(m.arch(), r.Version)
@@ -44,6 +51,9 @@ func (r *run) look(ctx context.Context) (*facts, error) {
 	f.dropStrangers()
 	probePorts(ctx, f.wanted())
 	r.lookAtCluster(ctx, f)
+	if f.bringsData() {
+		f.copies = r.findCopies(ctx, f)
+	}
 	if r.Restore && f.isEmpty() {
 		f.backup, f.backupErr = r.openBackup(ctx, f.settings())
 	}
@@ -81,7 +91,7 @@ func (r *run) lookAt(ctx context.Context, m *machine) error {
 	maps.Copy(settings, r.secrets.NodeSettings)
 	maps.Copy(settings, r.Settings)
 	out, err = output(ctx, m.host, ssh.Script{
-		Text: script("rivals", "look"), Root: true, Stdin: r.mark(),
+		Text: script("rivals", "starters", "look"), Root: true, Stdin: strings.NewReader(r.mark()),
 		Args: append([]string{cmp.Or(settings["PATH"], unitPath)}, r.bot.needs.programs...),
 	})
 	if err != nil {
@@ -109,22 +119,22 @@ func (m *machine) readLogin(output string, before, after time.Time) error {
 const minMark = 20
 
 // mark returns the input of scripts/rivals.sh.
-func (r *run) mark() *strings.Reader {
+func (r *run) mark() string {
 	if id := botOf(r.token); len(id) >= minMark {
-		return strings.NewReader(id + ".\n")
+		return id + ".\n"
 	}
-	return strings.NewReader("\n")
+	return "\n"
 }
 
-// localRivals looks for the bot on this computer. Editors run Node.js and Python in the bot's folder too, so only a
+// oldBotHere looks for the bot on this computer. Editors run Node.js and Python in the bot's folder too, so only a
 // process that has the last word of the bot's command counts.
-func (r *run) localRivals(ctx context.Context) []rival {
+func (r *run) oldBotHere(ctx context.Context) oldBot {
 	if runtime.GOOS != "linux" {
-		return nil
+		return oldBot{}
 	}
-	text := script("rivals") + `rivals "" "$1"`
+	text := script("rivals", "starters") + `rivals "$1"; starters`
 	cmd := exec.CommandContext(ctx, "sh", "-c", text, "sh", r.Command[len(r.Command)-1]) //nolint:gosec // it stays text
-	cmd.Stdin = r.mark()
+	cmd.Stdin = strings.NewReader(r.mark())
 	out, _ := cmd.Output() // without a shell, nothing is found
-	return rivalsIn(string(out))
+	return readOldBot(string(out))
 }

@@ -30,11 +30,11 @@ type machine struct {
 	freeBytes         int64             // on the fullest disk that botnode uses; 0 if unknown
 	// The host's clock is ahead of this computer's by at least minAhead, and by at most maxAhead.
 	minAhead, maxAhead time.Duration
-	loginAddr          string   // the host's own address that ssh has arrived at
-	addrs              []string // of its network interfaces
-	listeners          []string // those of the node's ports on which a program listens
-	rivals             []rival
+	loginAddr          string     // the host's own address that ssh has arrived at
+	addrs              []string   // of its network interfaces
+	listeners          []string   // those of the node's ports on which a program listens
 	unreached          []*machine // the wanted hosts whose port 7101 it can't reach
+	oldBot
 
 	identity        identity
 	record          *record // nil if setup has never installed a node here
@@ -58,12 +58,6 @@ type identity struct {
 // cluster returns the id of the cluster whose data the machine has, or "".
 func (m *machine) cluster() string { return cmp.Or(m.identity.Cluster, m.identity.Founding) }
 
-// rival is a process that seems to run the bot outside of the cluster.
-type rival struct {
-	pid, folder string
-	underPM2    bool
-}
-
 // read takes in the output of scripts/look.sh.
 func (m *machine) read(output string) error {
 	m.runtimes = map[string]string{}
@@ -73,7 +67,7 @@ func (m *machine) read(output string) error {
 			return fmt.Errorf("%s: %w", m.host, err)
 		}
 	}
-	m.rivals = rivalsIn(output)
+	m.oldBot = readOldBot(output)
 	return nil
 }
 
@@ -109,16 +103,6 @@ func (m *machine) readLine(key, value string) error {
 		return fmt.Errorf("%s is damaged; copy it from another host, and correct its id and addr", recordFile)
 	}
 	return nil
-}
-
-// rivalsIn reads the lines of scripts/rivals.sh.
-func rivalsIn(output string) (rivals []rival) {
-	for line := range strings.Lines(output) {
-		if words := strings.SplitN(strings.TrimSpace(line), " ", 4); len(words) == 4 && words[0] == "rival" {
-			rivals = append(rivals, rival{pid: words[1], underPM2: words[2] == "pm2", folder: words[3]})
-		}
-	}
-	return rivals
 }
 
 // arch returns Go's name for the machine's processor, or "" if botnode has no release for it.

@@ -56,6 +56,8 @@ type plan struct {
 	problems []problem
 	// partial says that the steps only start nodes, and that the rest can be planned when those answer.
 	partial bool
+	// lacksChoice says that one of the problems is the question which copy of the data goes live.
+	lacksChoice bool
 }
 
 // changesCluster reports whether the plan does anything that the user has to agree to.
@@ -81,13 +83,13 @@ func makePlan(f *facts) *plan {
 	p.checkUnstartedBinaries()
 	if p.cluster == nil && len(p.members()) > 0 {
 		p.planStart()
-		p.checkRivals()
+		p.checkOldBots()
 		return &p.plan
 	}
 	p.checkFirstCluster()
 	p.planNodes()
 	p.planBot()
-	p.checkRivals()
+	p.checkOldBots()
 	p.steps = slices.Concat(p.binarySteps(), p.steps)
 	return &p.plan
 }

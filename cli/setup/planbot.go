@@ -33,9 +33,11 @@ func (p *planner) planBot() {
 	}
 	if p.startsBot() && !restores {
 		p.planFirstDeploy()
-	} else if p.request.From != nil || p.request.Files != nil {
-		p.note("--from and --files are only for the bot's first start; " +
-			"`botnode files add` and `botnode files put` change the cluster's files")
+	} else {
+		p.checkFromWasTaken()
+		if p.request.Files != nil {
+			p.note("--files is only for the bot's first start; `botnode files add` has the cluster replicate more")
+		}
 	}
 	if p.deploysCommand() {
 		p.add(step{action: deployCommand}, "deploy this folder, with the command `%s`",
@@ -83,7 +85,7 @@ func (p *planner) isRemembered() bool {
 	hasTokens := p.cluster != nil && p.cluster.knowsProject && p.known.Cluster == p.cluster.status.ClusterID
 	hasFile := slices.Equal(p.fileHosts, p.request.Hosts) && slices.Equal(p.fileCommand, p.request.Command)
 	hasHosts := slices.Equal(p.known.Hosts, ssh.Texts(p.request.Hosts))
-	lacksFrom := p.request.From != nil && p.known.From != p.request.From.String()
+	lacksFrom := p.request.from() != "" && p.known.From != p.request.from()
 	return hasTokens && hasFile && hasHosts && !lacksFrom && maps.Equal(p.known.NodeSettings, p.settings())
 }
 
@@ -93,8 +95,8 @@ func (p *planner) planFirstDeploy() {
 		p.refuse(cmp.Or(errs.Hint(b.err), "run this command in the bot's folder"), "%v", b.err)
 		return
 	}
-	if p.known.From != "" && p.request.From == nil {
-		p.refuse("add --from "+p.known.From, "an earlier run was to take the bot's data from %s", p.known.From)
+	if !p.checkChoice() {
+		return
 	}
 	var parts []string
 	if len(b.data) > 0 {
@@ -120,39 +122,4 @@ func (p *planner) planFirstDeploy() {
 		building = fmt.Sprintf(", and build it with `%s`", *b.build)
 	}
 	p.add(step{action: deployCode}, "deploy this folder%s", building)
-}
-
-// checkRivals refuses to start a bot that still runs elsewhere.
-func (p *planner) checkRivals() {
-	seen := map[string]bool{}
-	report := func(where string, rivals []rival) {
-		if len(rivals) == 0 || seen[rivals[0].pid+rivals[0].folder] {
-			return
-		}
-		first := rivals[0]
-		seen[first.pid+first.folder] = true // the old server may be one of the hosts
-		what := fmt.Sprintf("the bot still runs on %s, as process %s in %s", where, first.pid, first.folder)
-		if p.startsBot() {
-			p.refuse(first.cure(), "%s, and both would answer each command", what)
-		} else {
-			p.note("%s; %s", what, first.cure())
-		}
-	}
-	if from := p.request.From; from != nil {
-		report(from.Host.String(), p.bot.rivals)
-	}
-	for _, m := range p.machines {
-		report(m.host.String(), m.rivals)
-		if len(m.rivals) > 0 && p.request.From == nil && p.startsBot() {
-			p.note("to take the bot's data from there, add --from %s:%s", m.host, m.rivals[0].folder)
-		}
-	}
-	report("this computer", p.localRivals)
-}
-
-func (r rival) cure() string {
-	if r.underPM2 {
-		return "stop it there, also for the next boot: pm2 delete NAME && pm2 save --force"
-	}
-	return "stop it there, also for the next boot; `systemctl status " + r.pid + "` shows what has started it"
 }

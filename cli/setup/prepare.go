@@ -33,6 +33,11 @@ func (r *run) prepare(ctx context.Context) (err error) {
 	if r.binaries, err = newBinaries(r.Binary); err != nil {
 		return err
 	}
+	return r.readBot(ctx)
+}
+
+// readBot reads the bot's code, and the folder with its data.
+func (r *run) readBot(ctx context.Context) (err error) {
 	if r.bot, err = readBotFolder(ctx, &r.Options); err != nil {
 		return err
 	}

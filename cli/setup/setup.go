@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/errs"
@@ -35,6 +36,8 @@ type Options struct {
 	Files []string
 	// From is the folder on the server that has run the bot so far, or nil.
 	From *Folder
+	// FromHere says that the data of Dir goes live, even if a server has other data.
+	FromHere bool
 	// Install, Build and Include are for a deploy, as its flags are.
 	Install, Build *string
 	Include        []string
@@ -48,6 +51,10 @@ type Options struct {
 	Out     io.Writer
 	// Confirm asks whether the plan may be carried out, and returns an error if not. It is nil with --yes.
 	Confirm func(ctx context.Context) error
+	// Choose asks for a number from 1 to most, and returns 0 if nobody answers. It is nil with --yes.
+	Choose func(ctx context.Context, question string, most int) int
+	// SizeAndAge describes files for people.
+	SizeAndAge func(bytes int64, changed time.Time) string
 	// BotToken finds the bot's Discord token on this machine. It returns "" if there is none.
 	BotToken func() (string, error)
 	// Deploy runs `botnode deploy` with flags, through a client that has the right to.
@@ -95,10 +102,9 @@ func Run(ctx context.Context, o Options) error {
 // round looks, plans, asks and acts.
 func (r *run) round(ctx context.Context) (p *plan, err error) {
 	r.printf("looking at %s\n", strings.Join(ssh.Texts(r.Hosts), ", "))
-	if r.found, err = r.look(ctx); err != nil {
+	if p, err = r.lookAndPlan(ctx); err != nil {
 		return nil, err
 	}
-	p = makePlan(r.found)
 	r.printPlan(p)
 	if len(p.problems) > 0 {
 		return p, fmt.Errorf("%w: %s to mend first", errs.ErrRefused, plural.Of(len(p.problems), "problem"))
@@ -119,6 +125,22 @@ func (r *run) round(ctx context.Context) (p *plan, err error) {
 		}
 	}
 	return p, nil
+}
+
+// lookAndPlan plans anew if the user has had to choose a copy of the bot's data, which may have another token.
+func (r *run) lookAndPlan(ctx context.Context) (p *plan, err error) {
+	if r.found, err = r.look(ctx); err != nil {
+		return nil, err
+	}
+	p = makePlan(r.found)
+	r.printCopies(r.found.copies)
+	if answered, err := r.askForCopy(ctx, p); !answered {
+		return p, err
+	}
+	if r.found, err = r.look(ctx); err != nil {
+		return nil, err
+	}
+	return makePlan(r.found), nil
 }
 
 // confirm asks the user. The answer may take hours, so it then looks again, and returns the plan as it is now.

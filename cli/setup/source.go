@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/botnode/botnode/internal/filekind"
@@ -22,10 +22,17 @@ import (
 // source is a folder with the bot's data and secrets. It is only ever read.
 type source interface {
 	fmt.Stringer
-	// list returns the folder's files, without dependencies, and the processes of the bot that run there.
-	list(ctx context.Context) (files []string, rivals []rival, err error)
+	// list returns the folder's files, without dependencies.
+	list(ctx context.Context) ([]fileInfo, error)
 	// load reads files and folders, with the journals of databases. It leaves out the paths that don't exist.
 	load(ctx context.Context, paths []string) (fileset.Set, error)
+}
+
+// fileInfo describes a file of a source.
+type fileInfo struct {
+	name    string
+	size    int64
+	changed int64 // in seconds since 1970
 }
 
 // localFolder is a folder on this computer.
@@ -34,19 +41,25 @@ type localFolder string
 // String implements fmt.Stringer.
 func (localFolder) String() string { return "this folder" }
 
-func (dir localFolder) list(context.Context) (files []string, _ []rival, err error) {
-	err = fs.WalkDir(os.DirFS(string(dir)), ".", func(name string, entry fs.DirEntry, err error) error {
+func (dir localFolder) list(context.Context) (files []fileInfo, err error) {
+	folder := os.DirFS(string(dir))
+	err = fs.WalkDir(folder, ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return fs.SkipDir // a folder that can't be read can't be sent either
 		case entry.IsDir() && name != "." && filekind.IsFolder(entry.Name(), filekind.Foreign):
 			return fs.SkipDir
 		case !entry.IsDir():
-			files = append(files, name)
+			file := fileInfo{name: name}
+			if info, err := fs.Stat(folder, name); err == nil { // load reports a file that can't be read
+				file.size = info.Size()
+				file.changed = info.ModTime().Unix()
+			}
+			files = append(files, file)
 		}
 		return nil
 	})
-	return files, nil, err
+	return files, err
 }
 
 func (dir localFolder) load(_ context.Context, paths []string) (fileset.Set, error) {
@@ -67,6 +80,8 @@ func (dir localFolder) load(_ context.Context, paths []string) (fileset.Set, err
 type Folder struct {
 	Host ssh.Host
 	Dir  string
+	// usesSudo says that list has read the folder through sudo.
+	usesSudo bool
 }
 
 // folderForm matches [USER@]HOST[:PORT]:DIR. A host has colons only between brackets.
@@ -76,7 +91,7 @@ var folderForm = regexp.MustCompile(`^((?:[^:\[]|\[[^\]]*\])+(?::\d+)?):(.+)$`)
 func ParseFolder(text string) (*Folder, error) {
 	parts := folderForm.FindStringSubmatch(text)
 	if parts == nil {
-		return nil, errors.New("expected [USER@]HOST:DIR, such as me@old:/home/me/bot")
+		return nil, errors.New("expected [USER@]HOST:DIR, such as me@old:/home/me/bot, or . for this folder")
 	}
 	h, err := ssh.ParseHost(parts[1])
 	return &Folder{Host: h, Dir: strings.TrimPrefix(parts[2], "~/")}, err
@@ -86,11 +101,13 @@ func ParseFolder(text string) (*Folder, error) {
 func (f *Folder) String() string { return f.Host.String() + ":" + f.Dir }
 
 // run runs a script as root if it can, because only root sees the processes of other users.
-func (f *Folder) run(ctx context.Context, s ssh.Script) error {
+func (f *Folder) run(ctx context.Context, s ssh.Script, input string) error {
 	s.Root = true
+	s.Stdin = strings.NewReader(input)
 	err := ssh.Run(ctx, f.Host, s)
 	if errors.Is(err, ssh.ErrNoRoot) {
 		s.Root = false
+		s.Stdin = strings.NewReader(input)
 		err = ssh.Run(ctx, f.Host, s)
 	}
 	if err != nil {
@@ -99,23 +116,39 @@ func (f *Folder) run(ctx context.Context, s ssh.Script) error {
 	return nil
 }
 
-func (f *Folder) list(ctx context.Context) (files []string, rivals []rival, err error) {
+func (f *Folder) list(ctx context.Context) (files []fileInfo, err error) {
 	if err := ssh.Greet(ctx, f.Host); err != nil {
-		return nil, nil, fmt.Errorf("--from: %w", err)
+		return nil, fmt.Errorf("--from: %w", err)
 	}
-	var out boundedBuffer
-	if err := f.run(ctx, ssh.Script{Text: script("rivals", "list"), Args: []string{f.Dir}, Stdout: &out}); err != nil {
-		return nil, nil, err
+	out, err := f.look(ctx, script("list"), "")
+	if err != nil {
+		return nil, err
 	}
-	processes, listing, _ := strings.Cut(out.text.String(), "\x00")
-	for name := range strings.SplitSeq(listing, "\x00") {
-		name = strings.TrimPrefix(name, "./")
-		if name != "" && !filekind.Is(name, filekind.Foreign) {
-			files = append(files, name)
+	for _, line := range strings.Split(out, "\x00")[1:] { // a login's scripts may have printed something first
+		f.usesSudo = f.usesSudo || line == "sudo"
+		words := strings.SplitN(line, " ", 3)
+		if len(words) == 3 && !filekind.Is(words[2], filekind.Foreign) {
+			size, _ := strconv.ParseInt(words[0], 10, 64) // find has printed both numbers
+			changed, _ := strconv.ParseInt(words[1], 10, 64)
+			files = append(files, fileInfo{name: words[2], size: size, changed: changed})
 		}
 	}
-	slices.Sort(files)
-	return files, rivalsIn(processes), nil
+	return files, nil
+}
+
+// oldBot finds the bot on the folder's host. mark is the input of scripts/rivals.sh.
+func (f *Folder) oldBot(ctx context.Context, mark string) (oldBot, error) {
+	out, err := f.look(ctx, script("rivals", "starters", "from"), mark)
+	return readOldBot(out), err
+}
+
+// look runs a script that describes the folder, and returns what it prints.
+func (f *Folder) look(ctx context.Context, text string, input string) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	defer cancel()
+	var out boundedBuffer
+	err := f.run(ctx, ssh.Script{Text: text, Args: []string{f.Dir}, Stdout: &out}, input)
+	return out.text.String(), err
 }
 
 func (f *Folder) load(ctx context.Context, paths []string) (fileset.Set, error) {
@@ -129,7 +162,7 @@ func (f *Folder) load(ctx context.Context, paths []string) (fileset.Set, error) 
 	archive, w := io.Pipe()
 	done := make(chan error, 1)
 	go func() {
-		done <- f.run(ctx, ssh.Script{Text: script("fetch"), Args: args, Stdout: w})
+		done <- f.run(ctx, ssh.Script{Text: script("fetch"), Args: args, Stdout: w}, "")
 		_ = w.Close() // it can't fail
 	}()
 	set, err := filetar.Read(archive, fileset.Set{}, fileset.MaxBytes)

@@ -51,8 +51,9 @@ func (r *run) remember(ctx context.Context, s step) error {
 	r.secrets.Hosts = ssh.Texts(r.Hosts)
 	r.secrets.BotToken = r.token
 	r.secrets.NodeSettings = r.found.settings()
-	if r.From != nil {
-		r.secrets.From = r.From.String()
+	if from := r.from(); from != "" && from != r.secrets.From {
+		r.secrets.From = from
+		r.secrets.FromPending = true
 	}
 	if err := r.secrets.Save(); err != nil {
 		return err
@@ -82,8 +83,9 @@ func (r *run) deployer(m *machine) *api.Client {
 
 // bringData sends the bot's data and secrets before its first deploy.
 //
-// What the cluster has is never replaced with this folder's. It is replaced with the old server's, because the bot
-// hasn't run in the cluster yet, and may have run on there since an earlier attempt.
+// What the cluster has is replaced with this folder's only once, and only if the user has chosen this folder. It is
+// always replaced with the old server's, because the bot hasn't run in the cluster yet, and may have run on there since
+// an earlier attempt.
 func (r *run) bringData(ctx context.Context, s step) error {
 	var have api.FileList
 	err := try(ctx, startWait, func(ctx context.Context) (err error) { // a new node has yet to say that it takes files
@@ -94,7 +96,7 @@ func (r *run) bringData(ctx context.Context, s step) error {
 		return err
 	}
 	paths := fileset.Roots(r.bot.data, r.bot.secretFiles)
-	if r.From == nil {
+	if r.From == nil && !r.secrets.FromPending {
 		paths = slices.DeleteFunc(paths, func(name string) bool {
 			kept := slices.ContainsFunc(have.Files, func(f api.File) bool { return fileset.Within(f.Path, name) })
 			if kept {
@@ -118,13 +120,16 @@ func (r *run) bringData(ctx context.Context, s step) error {
 
 // loadData reads the source, unless the bot has been started there again since the look.
 func (r *run) loadData(ctx context.Context, paths []string) (fileset.Set, error) {
-	_, rivals, err := r.bot.source.list(ctx)
-	if err != nil {
-		return fileset.Set{}, err
-	}
-	if len(rivals) > 0 {
-		err := fmt.Errorf("%w: the bot runs again in %s, as process %s", errs.ErrRefused, r.bot.source, rivals[0].pid)
-		return fileset.Set{}, errs.WithHint(err, rivals[0].cure())
+	if r.From != nil {
+		old, err := r.From.oldBot(ctx, r.mark())
+		if err != nil {
+			return fileset.Set{}, err
+		}
+		if len(old.rivals) > 0 {
+			first := old.rivals[0]
+			err := fmt.Errorf("%w: the bot runs again in %s, as process %s", errs.ErrRefused, r.From, first.pid)
+			return fileset.Set{}, errs.WithHint(err, first.cure())
+		}
 	}
 	return r.bot.source.load(ctx, paths)
 }
@@ -163,6 +168,12 @@ func addPaths(ctx context.Context, client *api.Client, paths []string) error {
 }
 
 func (r *run) deploy(ctx context.Context, s step) error {
+	if r.secrets.FromPending { // the data is in
+		r.secrets.FromPending = false
+		if err := r.secrets.Save(); err != nil {
+			return err
+		}
+	}
 	return r.deployWith(ctx, s, r.bot.build, "--secrets=false", "--now")
 }
 

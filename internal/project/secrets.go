@@ -31,6 +31,8 @@ type Secrets struct {
 	NodeSettings map[string]string `json:"node_settings,omitempty"`
 	// From is the folder of `botnode setup --from`, which has the bot's data until the bot has run in the cluster.
 	From string `json:"from,omitempty"`
+	// FromPending says that the data of From hasn't reached the cluster yet.
+	FromPending bool `json:"from_pending,omitempty"`
 }
 
 // Secrets reads the project's private folder. If there is none yet, the result has only its Dir. env reads the

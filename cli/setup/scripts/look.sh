@@ -67,4 +67,6 @@ show token /etc/botnode/admin-token
 if [ -x /usr/local/bin/botnode ]; then
 	echo "version $(/usr/local/bin/botnode version)"
 fi
-rivals "" ""
+rivals ""
+starters
+exit 0

@@ -1,10 +1,14 @@
-# Prints "rival PID pm2|other FOLDER" for each process that seems to be the bot, outside of a cluster.
+# The rule for "this program is the bot", and the search for processes by it.
 #
-# A process counts if it runs in the folder $1, or if its environment or the settings in its folder have the text on
-# standard input, which is the public beginning of the bot's token. If $2 isn't empty, the process's command line has to
-# contain $2 too. Command lines aren't printed, because they may have secrets.
+# A program is the bot if its environment or the settings in its folder have the mark, or if its folder is in
+# $old_folder. The mark is the public beginning of the bot's token. Commands and environments are never printed, because
+# they may have secrets.
+read -r mark || true
+old_folder=
+
+# rivals prints "rival PID pm2|other FOLDER" for each process of the bot outside of a cluster. If $1 isn't empty, the
+# process's command line has to contain it.
 rivals() {
-	read -r mark || true
 	for exe in $(find /proc/[0-9]*/exe -maxdepth 0 \( -lname '*/node*' -o -lname '*/python*' -o -lname '*/bun*' \
 		-o -lname '*/deno*' \) 2>/dev/null); do
 		process=${exe%/exe}
@@ -12,35 +16,65 @@ rivals() {
 		line=$(tr '\0' ' ' <"$process/cmdline") || continue
 		case $line in
 		PM2* | *vscode-server* | *" setup "*) continue ;;
-		*"$2"*) ;;
+		*"$1"*) ;;
 		*) continue ;;
 		esac
-		if is_within "$folder" "$1" || has_mark "$process" "$folder"; then
-			manager=other
-			if grep -qs pm_id= "$process/environ"; then
-				manager=pm2
-			fi
-			printf 'rival %s %s %s\n' "${process#/proc/}" "$manager" "$(printf %s "$folder" | tr '\n' ' ')"
+		folder=$(folder_of_process "$process" "$folder" "$line") || continue
+		manager=other
+		if grep -qs pm_id= "$process/environ"; then
+			manager=pm2
 		fi
+		printf 'rival %s %s %s\n' "${process#/proc/}" "$manager" "$(printf %s "$folder" | tr '\n' ' ')"
 	done
 }
 
-is_within() {
-	[ -n "$2" ] || return 1
-	case $1/ in
-	"$2"/*) return 0 ;;
+folder_of_process() (
+	# A cluster's own worker runs in a release, and that of `botnode dev` doesn't talk to Discord.
+	case $2 in
+	*/botnode-releases/*) mark= ;;
 	esac
-	return 1
+	if grep -qs BOTNODE_WORKER_SIMULATED= "$1/environ"; then
+		mark=
+	fi
+	# The folder of a process in a container can be read only through /proc.
+	if has_mark "$1/environ" || has_settings "$1/cwd"; then
+		bot_folder "$2" "$3" marked
+	else
+		bot_folder "$2" "$3" plain
+	fi
+)
+
+# bot_folder prints a program's folder if the program is the bot, and fails otherwise. $1 is its working folder, $2 its
+# command, and $3 is "marked" if its environment has the mark. The folder of a script in the command counts too, since a
+# bot that is started from elsewhere may read the settings beside its code.
+bot_folder() {
+	if is_bot_folder "$1"; then
+		printf '%s\n' "$1"
+		return
+	fi
+	script=$(printf '%s\n' "$2" | tr -s " \"'" '\n' | grep -aE '^/.*\.([cm]?[jt]s|py|sh)$' | tail -n 1)
+	beside=${script%/*}
+	beside=${beside%/src}
+	if [ -f "$script" ] && { is_bot_folder "$beside" || [ "$3 $1" = "marked /" ]; }; then
+		printf '%s\n' "$beside"
+		return
+	fi
+	[ "$3" = marked ] && printf '%s\n' "$1"
+}
+
+is_bot_folder() {
+	if [ -n "$old_folder" ]; then
+		case $(readlink -f "$1")/ in
+		"$old_folder"/*) return 0 ;;
+		esac
+	fi
+	has_settings "$1"
+}
+
+has_settings() {
+	has_mark "$1/.env" "$1"/config.* "$1"/config/* "$1"/src/config.*
 }
 
 has_mark() {
-	# A cluster's own worker runs in a release, and that of `botnode dev` doesn't talk to Discord.
-	case $2 in
-	*/botnode-releases/*) return 1 ;;
-	esac
-	if [ -z "$mark" ] || grep -qs BOTNODE_WORKER_SIMULATED= "$1/environ"; then
-		return 1
-	fi
-	printf '%s\n' "$mark" |
-		grep -qsF -D skip -f - "$1/environ" "$1/cwd/.env" "$1"/cwd/config.* "$1"/cwd/config/* "$1"/cwd/src/config.*
+	[ -n "$mark" ] && printf '%s\n' "$mark" | grep -qsF -D skip -f - "$@"
 }

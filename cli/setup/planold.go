@@ -1,0 +1,144 @@
+package setup
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/botnode/botnode/internal/fileset"
+)
+
+// This file plans the move from the place where the bot has run so far: which copy of its data goes live, and that the
+// old bot stays off.
+
+// checkOldBots refuses while the bot runs elsewhere, or would be started there again.
+func (p *planner) checkOldBots() {
+	seen := map[string]bool{} // the old server may be one of the hosts
+	if from := p.request.From; from != nil {
+		p.checkOldBot(from.Host.String(), nodeName(from.Host), &p.oldAtFrom, seen)
+	}
+	for _, m := range p.machines {
+		p.checkOldBot(m.host.String(), nodeName(m.host), &m.oldBot, seen)
+	}
+	p.checkOldBot("this computer", "", &p.oldHere, seen)
+}
+
+func (p *planner) checkOldBot(where, id string, old *oldBot, seen map[string]bool) {
+	const both = "%s, and both would answer each command"
+	isNew := func(key string) bool {
+		was := seen[key]
+		seen[key] = true
+		return !was
+	}
+	var runsUnderPM2 bool
+	for _, s := range old.starters {
+		runsUnderPM2 = runsUnderPM2 || s.startsBot() && s.list == pm2Daemon
+		if cure := old.cureOf(s, p.startsBot()); s.startsBot() && isNew(id+cure) {
+			p.refuse(cure, both, s.danger(where))
+		}
+	}
+	for _, s := range old.starters {
+		if cure := old.cureOf(s, false); s.name != "" && s.list == pm2Daemon && !p.startsBot() && isNew(id+cure) {
+			p.note("`pm2 restart all` on %s would start the old bot again; %s", where, cure)
+		}
+	}
+	i := slices.IndexFunc(old.rivals, func(r rival) bool { return !r.underPM2 || !runsUnderPM2 })
+	if i < 0 || !isNew(old.rivals[i].pid+old.rivals[i].folder) {
+		return
+	}
+	first := old.rivals[i]
+	what := fmt.Sprintf("the bot still runs on %s, as process %s in %s", where, first.pid, first.folder)
+	if p.startsBot() {
+		p.refuse(first.cure(), both, what)
+	} else {
+		p.note("%s; %s", what, first.cure())
+	}
+}
+
+// checkChoice refuses until it is known which copy of the bot's data goes live. It reports whether that is known.
+func (p *planner) checkChoice() bool {
+	from := p.request.from()
+	isEarlier := func(c *dataCopy) bool { return c.from() == p.known.From }
+	switch {
+	case p.request.From != nil && len(p.bot.files) == 0:
+		p.refuse("name the folder in which the bot has run, or the paths of its data with --files PATH",
+			"%s has none of the bot's data or secrets", from)
+	case from != "":
+		return true
+	case p.known.From != "" && p.known.From != here && !slices.ContainsFunc(p.copies, isEarlier):
+		p.refuse("add --from "+shellWord(p.known.From),
+			"an earlier run was to take the bot's data from %s", p.known.From)
+	case len(p.copies) > 1:
+		var ways []string
+		for _, c := range p.copies[1:] {
+			ways = append(ways, "--from "+shellWord(c.from()))
+		}
+		p.refuse("add "+strings.Join(ways, " or ")+", or --from . for this folder",
+			"the bot's data is in %d places, and nothing says which copy is to go live", len(p.copies))
+		p.lacksChoice = true
+	default:
+		return true
+	}
+	return false
+}
+
+// checkFromWasTaken refuses a --from in a run that brings no data, unless an earlier run has carried it out.
+func (p *planner) checkFromWasTaken() {
+	from := p.request.from()
+	if from == "" || from == p.known.From && !p.known.FromPending {
+		return
+	}
+	why := "the bot has run in the cluster, which keeps its own data"
+	if p.startsBot() {
+		why = "a restore brings the data of its backup"
+	}
+	p.refuse("leave out --from. To replace the cluster's data with that folder's, then run: "+p.bot.putCommand(),
+		"--from %s can't be carried out: %s", shellWord(from), why)
+}
+
+// putCommand returns a command line that replaces the data of a running cluster with the copy.
+func (c *dataCopy) putCommand() string {
+	paths := c.present(c.data)
+	if len(paths) == 0 {
+		paths = c.present(c.secretFiles)
+	}
+	if len(paths) == 0 {
+		return "botnode files put PATH --from FILE"
+	}
+	var commands []string
+	folder, isRemote := c.source.(*Folder)
+	if isRemote {
+		commands = []string{"old=$(mktemp -d)", c.tarCommand(folder, paths) + ` | tar -xf - -C "$old"`}
+	}
+	for _, name := range paths {
+		put := "botnode files put " + shellWord(name)
+		if isRemote {
+			put += ` --from "$old"/` + shellWord(name)
+		}
+		commands = append(commands, put)
+	}
+	return strings.Join(commands, " && ")
+}
+
+// tarCommand returns a command that prints an archive of paths. scp would leave out the journal of a database, and
+// couldn't use sudo.
+func (c *dataCopy) tarCommand(folder *Folder, paths []string) string {
+	tar := []string{"tar", "-chf", "-", "--hard-dereference", "-C", shellWord(folder.Dir), "--"}
+	if folder.usesSudo {
+		tar = slices.Insert(tar, 0, "sudo")
+	}
+	for _, name := range paths {
+		tar = append(tar, shellWord(name))
+		for _, journal := range fileset.Journals(name) {
+			if slices.ContainsFunc(c.files, func(f fileInfo) bool { return f.name == journal }) {
+				tar = append(tar, shellWord(journal))
+			}
+		}
+	}
+	login := strings.TrimPrefix(folder.Host.User+"@"+folder.Host.Name, "@")
+	if folder.Host.Port != 0 {
+		login = "-p " + strconv.Itoa(folder.Host.Port) + " " + login
+	}
+	return "ssh " + login + " " + shellWord(strings.Join(tar, " "))
+}

@@ -1,0 +1,202 @@
+# Finds the bot in the lists of pm2 and among the units of systemd, whether it runs or not. It needs rivals.sh.
+#
+# Each line is "starter LIST USER PM2_HOME STATE NAME FOLDER", with tabs between the words. starters.go explains them.
+starters() (
+	export LC_ALL=C
+	cd /
+	tab=$(printf '\t')
+	pm2_homes | sort -u | while read -r home; do
+		pm2_lists "$home"
+	done
+	units system root /root /etc/systemd/system /usr/local/lib/systemd/system /usr/lib/systemd/system \
+		/lib/systemd/system
+	getent passwd | while IFS=: read -r user _ _ _ _ home _; do
+		if [ -d "$home/.config/systemd/user" ]; then
+			units user "$user" "$home" "$home/.config/systemd/user" /etc/systemd/user \
+				"$home/.local/share/systemd/user" /usr/lib/systemd/user
+		fi
+	done
+)
+
+starter() {
+	printf 'starter\t%s\t%s\t%s\t%s\t%s\t%s\n' "$@"
+}
+
+# may_be_bot reports whether a command may end in one of the programs that rivals looks for. So a database or a Lavalink
+# that is started in the bot's folder doesn't count.
+may_be_bot() {
+	printf ' %s \n' "$1" |
+		grep -qaE -e "[ /\"'](node(js|mon)?|python[0-9.]*|bun|deno|p?np[mx]|yarn|uv|poetry|pipenv|pdm)[ \"']" \
+			-e "\.([cm]?[jt]s|py|sh)[ \"']" && return
+	[ -f "${1%% *}" ] && [ "$(head -c 2 "${1%% *}" | tr -d '\0')" = '#!' ]
+}
+
+pm2_homes() {
+	getent passwd | cut -d : -f 6 | sed 's|/*$|/.pm2|'
+	grep -hos 'PM2_HOME=/[^" ]*' /etc/systemd/system/*.service /etc/systemd/system/*.service.d/*.conf |
+		sed 's|^PM2_HOME=||; s|/*$||'
+}
+
+# pm2_lists prints what the pm2 of the folder $1 knows.
+pm2_lists() {
+	user=
+	for file in "$1/dump.pm2.bak" "$1/dump.pm2" "$1/pm2.pid"; do
+		if [ -f "$file" ]; then
+			user=$(stat -c %U "$file")
+		fi
+	done
+	[ -n "$user" ] || return 0
+	own_home=$1
+	if [ "$1" = "$(getent passwd "$user" | cut -d : -f 6)/.pm2" ]; then
+		own_home=
+	fi
+	ask_pm2 "$1" 2>/dev/null | pm2_entries | pm2_starters daemon
+	# `pm2 resurrect` reads dump.pm2.bak only if dump.pm2 is missing or damaged.
+	list=saved
+	for file in "$1/dump.pm2" "$1/dump.pm2.bak"; do
+		if [ -f "$file" ] && entries=$(pm2_entries <"$file"); then
+			printf '%s\n' "$entries" | pm2_starters $list
+			list=former
+		fi
+	done
+}
+
+# ask_pm2 prints the list of a running daemon in the form of dump.pm2. The command `pm2` would start a daemon if there
+# were none, and is often not in root's PATH. So the daemon's own Node.js asks it, and never with more rights than the
+# daemon has.
+ask_pm2() {
+	[ -f "$1/pm2.pid" ] && [ -S "$1/rpc.sock" ] || return 0
+	daemon=/proc/$(head -c 20 "$1/pm2.pid" | tr -cd 0-9)
+	[ "$(head -c 3 "$daemon/cmdline")" = PM2 ] || return 0
+	uid=$(awk '/^Uid:/ { print $2 }' "$daemon/status")
+	gid=$(awk '/^Gid:/ { print $2 }' "$daemon/status")
+	become=
+	if [ "$uid" != "$(id -u)" ]; then
+		become="setpriv --reuid=$uid --regid=$gid --clear-groups"
+	fi
+	# A message is one byte that counts its parts, and each part after its length.
+	timeout 20 $become env -i "$(readlink "$daemon/exe" | sed 's/ (deleted)$//')" -e '
+		const parts = [`j:{"type":"call","method":"getMonitorData","args":[{}]}`, "s:1"];
+		const socket = require("net").connect(process.argv[1]);
+		socket.write("\x12" + parts.map((part) => "\0\0\0" + String.fromCharCode(part.length) + part).join(""));
+		let answer = Buffer.alloc(0);
+		socket.on("data", (more) => {
+			answer = Buffer.concat([answer, more]);
+			const end = answer.length < 5 ? Infinity : 5 + answer.readUInt32BE(1);
+			if (answer.length >= end) {
+				const [list] = JSON.parse(answer.toString("utf8", 7, end)).args;
+				console.log(JSON.stringify(list.map((each) => each.pm2_env).filter((each) => !each.pmx_module)));
+				socket.destroy();
+			}
+		});' "$1/rpc.sock" </dev/null
+}
+
+# pm2_entries turns a list of pm2, which is JSON, into lines of "STATE marked|plain NAME FOLDER COMMAND". It fails if
+# the list is cut short. A host needn't have a program that reads JSON, and the list's secrets are to stay on the host.
+pm2_entries() {
+	{
+		printf '%s\n' "$mark"
+		grep -oaE '"(\\.|[^"\\])*"|[][{}:,]'
+	} | awk -v OFS='\t' '
+		function value(key) { return substr(entry[key], 2) }
+		function has_mark(text) { return mark != "" && index(text, mark) }
+		function print_entry() {
+			state = value("status") == "stopped" ? "stopped" : "starts"
+			if (value("cron_restart") !~ /^0?$/) state = "scheduled"
+			# pm2 names an entry after its command if it is given no name.
+			name = value("name") ~ /^$|=/ || has_mark(value("name")) ? "NAME" : value("name")
+			folder = value("pm_cwd") == "" ? "/" : value("pm_cwd")
+			print state, marked, name, folder, value("pm_exec_path") entry["args"] entry["exec_interpreter"]
+		}
+		NR == 1 { mark = $0; next }
+		/^[{[]/ { if (++depth == 2) { split("", entry); key = ""; marked = "plain" }; next }
+		/^[]}]/ { if (--depth == 1) print_entry(); is_whole = depth == 0; next }
+		/^[:,]/ { if (depth == 2) key = $0 == ":" ? text : ""; next }
+		{
+			text = substr($0, 2, length($0) - 2)
+			gsub(/\\"/, "\"", text)
+			if (has_mark(text)) marked = "marked"
+			entry[key] = entry[key] " " text
+		}
+		END { exit !is_whole }'
+}
+
+# pm2_starters prints the entries of the list $1. Those of other programs have neither a name nor a folder.
+pm2_starters() {
+	while IFS=$tab read -r state marked name folder command; do
+		if [ -d "$folder" ] && may_be_bot "$command" && folder=$(bot_folder "$folder" "$command" "$marked"); then
+			starter "$1" "$user" "$own_home" "$state" "$name" "$folder"
+		elif [ -n "$state" ]; then
+			starter "$1" "$user" "$own_home" "$state" "" ""
+		fi
+	done
+}
+
+# units prints the bot's services in the list $1, of the user $2 with the home $3. The other arguments are the folders
+# in which systemd looks for a unit, and the first of them has the links that enable one. It reads the files, since a
+# user's systemd runs only while that user is logged in.
+units() {
+	list=$1
+	user=$2
+	home=$3
+	shift 3
+	{
+		printf '%s\n' "$1"/*.service "$1"/*.wants/*.service "$1"/*.requires/*.service
+		for dir; do
+			grep -ls '^WorkingDirectory=' "$dir"/*.service
+		done
+	} | sed 's|.*/||' | sort -u | grep -vxF -e '*.service' -e botnode.service | while read -r name; do
+		folder=$(unit_text "$@" | folder_of_unit) || continue
+		state=stopped
+		for link in "$1"/*.wants/"$name" "$1"/*.requires/"$name"; do
+			if [ -L "$link" ]; then
+				state=starts
+			fi
+		done
+		starter "$list" "$user" "" "$state" "$name" "$folder"
+	done
+}
+
+# unit_text prints the unit $name, or its template, with the drop-ins.
+unit_text() {
+	template=$name
+	instance=
+	case $name in
+	*@*)
+		template=${name%%@*}@.service
+		instance=${name#*@}
+		;;
+	esac
+	for dir; do
+		for file in "$dir/$name" "$dir/$template"; do
+			[ -e "$file" ] || continue
+			# A masked unit is a link to /dev/null, and so has no command.
+			grep -hsv -D skip '^[#;]' "$file" "$1/$name.d"/*.conf | sed "s|%h|$home|g; s|%[iI]|${instance%.service}|g"
+			return
+		done
+	done
+}
+
+# folder_of_unit is bot_folder for the text of a unit.
+folder_of_unit() {
+	folder=/
+	[ "$list" = system ] || folder=$home
+	command=
+	marked=plain
+	# Without -r, read joins a line that ends in a backslash with the next.
+	while IFS='= 	' read key value; do
+		case $key in
+		User) user=$value ;;
+		WorkingDirectory) folder=${value#-} ;;
+		ExecStart) command=${value#[-+!]} ;;
+		EnvironmentFile) has_mark "${value#-}" && marked=marked ;;
+		esac
+		case $value in
+		*"$mark"*) [ -z "$mark" ] || marked=marked ;;
+		esac
+	done
+	if [ "$folder" = '~' ]; then
+		folder=$(getent passwd "$user" | cut -d : -f 6)
+	fi
+	[ -d "$folder" ] && may_be_bot "$command" && bot_folder "$folder" "$command" "$marked"
+}
