@@ -41,12 +41,17 @@ The servers are %[2]s. Log in to them as root, as admin (with sudo) or as guest 
 
 Discord accepts any token. No package registry can be reached: the servers have Debian's Python packages, and the node
 modules of -node-modules. So for a bot with dependencies, add --install true to the setup.
+
+With -pm2 the servers have pm2. A bot in discord.py that runs without botnode reaches the simulated Discord if its
+PYTHONPATH has a copy of test/setup/testdata/simulated. The laptop sees the servers' processes, so setup reports a bot
+that runs on a server for "this computer" too.
 `
 
 func main() {
 	var o sshlab.Options
 	flag.IntVar(&o.Servers, "servers", 4, "the `number` of servers")
 	flag.StringVar(&o.NodeModules, "node-modules", "", "absolute `path` of a node_modules folder for the servers")
+	flag.StringVar(&o.PM2, "pm2", "", "absolute `path` of test/setup/pm2/node_modules, to give the servers pm2")
 	flag.Parse()
 	if err := run(o); err != nil {
 		_, _ = fmt.Fprintln(os.Stderr, err)

@@ -1,10 +1,12 @@
 # shellcheck shell=sh
-# Process 1 of a machine, in new namespaces. The arguments are the lab's folder, the machine's name, and a folder of
-# node modules or nothing. The file "booted" tells the lab that the machine is up, and has this process's id outside.
+# Process 1 of a machine, in new namespaces. The arguments are the lab's folder, the machine's name, and the folders
+# NodeModules and PM2 of Options, which may be empty. The file "booted" tells the lab that the machine is up, and has
+# this process's id outside.
 set -eu
 lab=$1
 name=$2
 modules=$3
+pm2=$4
 disk=$lab/$name
 read -r pid _ </proc/self/stat
 umask 022
@@ -58,6 +60,16 @@ fi
 if [ -n "$modules" ]; then
 	mkdir -p opt/node_modules
 	mount --bind -o ro "$modules" opt/node_modules
+fi
+if [ -n "$pm2" ]; then
+	mkdir -p usr/local/lib/node_modules
+	mount --bind -o ro "$pm2" usr/local/lib/node_modules
+	# The variables turn off pm2's two checks for a newer version.
+	cat >usr/local/bin/pm2 <<-'END'
+		#!/bin/sh
+		PM2_DISCRETE_MODE=1 PM2_DISABLE_VERSION_CHECK=1 exec /usr/local/lib/node_modules/pm2/bin/pm2 "$@"
+	END
+	chmod 755 usr/local/bin/pm2
 fi
 # The lab's folder may be hidden by these mounts, so the paths stay relative to the working directory.
 for dir in opt srv usr/local home root var tmp; do

@@ -34,6 +34,8 @@ type Options struct {
 	// NodeModules, if set, is a folder that the servers have as /opt/node_modules, where Node.js finds it for every
 	// program below /opt. The servers reach no registry.
 	NodeModules string
+	// PM2, if set, is a folder node_modules with pm2 in it. The servers then have the command pm2.
+	PM2 string
 }
 
 // Lab is a laptop and its servers.

@@ -64,7 +64,7 @@ func (m *Machine) Boot() error {
 		Path: "unshare",
 		Args: []string{
 			"--mount", "--uts", "--pid", "--kill-child",
-			"sh", "-c", bootScript, "init", m.lab.dir, m.Name, m.lab.o.NodeModules,
+			"sh", "-c", bootScript, "init", m.lab.dir, m.Name, m.lab.o.NodeModules, m.lab.o.PM2,
 		},
 		Env:   []string{"PATH=" + serverPath, "TMPDIR=/tmp"},
 		Enter: m.Enter,
