@@ -113,6 +113,9 @@ func (r *run) readCluster(ctx context.Context, client *api.Client) (*cluster, er
 	}, nil
 }
 
+var errServedMeanwhile = fmt.Errorf("%w: the bot has begun to run in the cluster meanwhile, and keeps its data",
+	errs.ErrRefused)
+
 // checkNeverServed keeps a step from replacing the data of a bot that another run has started since the look.
 func checkNeverServed(ctx context.Context, client *api.Client) error {
 	var list api.ReleaseList
@@ -121,7 +124,7 @@ func checkNeverServed(ctx context.Context, client *api.Client) error {
 		return err
 	})
 	if err == nil && slices.ContainsFunc(list.Releases, hasServed) {
-		return fmt.Errorf("%w: the bot has begun to run in the cluster meanwhile, and keeps its data", errs.ErrRefused)
+		return errServedMeanwhile
 	}
 	return err
 }

@@ -58,7 +58,8 @@ func (c *dataCopy) present(paths []string) []string {
 }
 
 // findCopies returns this folder's copy, and after it those of --from and of the hosts. It leaves out a folder that has
-// nothing, and one whose files have the sizes and times of an earlier one's: that is the same folder by another name.
+// nothing, and one whose files have the sizes and times of an earlier one's, to the nanosecond: that is the same folder
+// by another name.
 func (r *run) findCopies(ctx context.Context, f *facts) []*dataCopy {
 	copies := []*dataCopy{&r.bot.dataCopy}
 	add := func(c *dataCopy) {
@@ -117,7 +118,7 @@ func (r *run) printCopies(copies []*dataCopy) {
 				size += f.size
 				changed = max(changed, f.changed)
 			}
-			r.printf("       %s: %s\n", name, r.SizeAndAge(size, time.Unix(changed, 0)))
+			r.printf("       %s: %s\n", name, r.SizeAndAge(size, time.Unix(0, changed)))
 		}
 	}
 }

@@ -70,7 +70,7 @@ func TestTheImportIsOfTheFileThatWasSent(t *testing.T) {
 	for from, want := range map[source]string{
 		localFolder("."): "`botnode env import .env`", &Folder{}: "`botnode files get .env --out - | botnode env import`",
 	} {
-		b := botFolder{source: from, secretFiles: []string{dotEnv}}
+		b := botFolder{dataCopy: dataCopy{source: from, secretFiles: []string{dotEnv}}}
 		if got := b.envFileNote(); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %s", got, want)
 		}

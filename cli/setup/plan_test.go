@@ -37,7 +37,7 @@ func world(members, wanted string) *facts {
 	f := &facts{
 		request: Options{Hosts: hostsOf(wanted), Command: botCommand}, own: own,
 		binaries: map[string]binarySource{"amd64": {build: own, arch: "amd64", file: "self", isOwn: true}},
-		bot:      &botFolder{source: localFolder("."), data: []string{"data"}}, botID: "bot", hasToken: true,
+		bot:      &botFolder{dataCopy: *copyIn(localFolder("."))}, botID: "bot", hasToken: true,
 	}
 	for name := range strings.FieldsSeq(wanted + " " + members) {
 		if f.at(name) == nil {
@@ -210,7 +210,7 @@ func TestPlan(t *testing.T) {
 			changes: []change{restoring, func(f *facts) { f.fileHosts = hostsOf("a") }}},
 		{name: "a restore starts no old cluster", members: "a", wanted: "b", problem: "is stopped",
 			changes: []change{stopped("a"), noLeader, restoring}},
-		{name: "no start beside pm2", members: "a", wanted: "a", problem: "pm2 delete",
+		{name: "no start beside pm2", members: "a", wanted: "a", problem: "pm2 stop",
 			changes: []change{stopped("a"), noLeader, on("a", func(m *machine) { m.rivals = rivals })}},
 		{name: "a service with its data elsewhere", wanted: "a", problem: "didn't install",
 			changes: []change{on("a", func(m *machine) { m.active = true })}},
@@ -286,8 +286,8 @@ func TestPlan(t *testing.T) {
 		{name: "a taken port", wanted: "a", changes: []change{on("a", func(m *machine) { m.listeners = []string{"7101"} })}, problem: "7101"},
 		{name: "one machine twice", wanted: "a b", changes: []change{on("b", func(m *machine) { m.addr = "10.0.0.1" })}, problem: "same address"},
 		{name: "still under pm2", wanted: "a", changes: []change{on("a", func(m *machine) { m.rivals = rivals })},
-			problem: "pm2 delete", note: "--from a:/srv/bot"},
-		{name: "still on the laptop", wanted: "a", changes: []change{func(f *facts) { f.localRivals = rivals }}, problem: "this computer"},
+			problem: "pm2 stop"},
+		{name: "still on the laptop", wanted: "a", changes: []change{func(f *facts) { f.oldHere.rivals = rivals }}, problem: "this computer"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			f := world(tt.members, tt.wanted)

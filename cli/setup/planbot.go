@@ -95,9 +95,6 @@ func (p *planner) planFirstDeploy() {
 		p.refuse(cmp.Or(errs.Hint(b.err), "run this command in the bot's folder"), "%v", b.err)
 		return
 	}
-	if !p.checkChoice() {
-		return
-	}
 	var parts []string
 	if len(b.data) > 0 {
 		parts = append(parts, "replicate "+strings.Join(b.data, ", "))
@@ -105,7 +102,7 @@ func (p *planner) planFirstDeploy() {
 	if len(b.secretFiles) > 0 {
 		parts = append(parts, "send "+strings.Join(b.secretFiles, ", ")+" as secrets")
 	}
-	if len(parts) > 0 {
+	if p.checkChoice() && len(parts) > 0 {
 		p.add(step{action: bringData}, "from %s: %s", b.source, strings.Join(parts, "; "))
 	}
 	if p.request.Files == nil && len(b.data) == 0 {

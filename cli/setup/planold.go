@@ -38,9 +38,10 @@ func (p *planner) checkOldBot(where, id string, old *oldBot, seen map[string]boo
 			p.refuse(cure, both, s.danger(where))
 		}
 	}
-	for _, s := range old.starters {
-		if cure := old.cureOf(s, false); s.name != "" && s.list == pm2Daemon && !p.startsBot() && isNew(id+cure) {
-			p.note("`pm2 restart all` on %s would start the old bot again; %s", where, cure)
+	isListed := func(s starter) bool { return s.name != "" && s.list == pm2Daemon }
+	if i := slices.IndexFunc(old.starters, isListed); i >= 0 && !slices.ContainsFunc(old.starters, starter.startsBot) {
+		if cure := old.cureOf(old.starters[i], false); isNew(id + cure) {
+			p.note("`pm2 restart all` on %s would start the old bot; once the cluster runs the bot, %s", where, cure)
 		}
 	}
 	i := slices.IndexFunc(old.rivals, func(r rival) bool { return !r.underPM2 || !runsUnderPM2 })

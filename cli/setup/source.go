@@ -11,6 +11,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/botnode/botnode/internal/filekind"
 	"github.com/botnode/botnode/internal/fileset"
@@ -32,7 +33,7 @@ type source interface {
 type fileInfo struct {
 	name    string
 	size    int64
-	changed int64 // in seconds since 1970
+	changed int64 // in nanoseconds since 1970
 }
 
 // localFolder is a folder on this computer.
@@ -53,7 +54,7 @@ func (dir localFolder) list(context.Context) (files []fileInfo, err error) {
 			file := fileInfo{name: name}
 			if info, err := fs.Stat(folder, name); err == nil { // load reports a file that can't be read
 				file.size = info.Size()
-				file.changed = info.ModTime().Unix()
+				file.changed = info.ModTime().UnixNano()
 			}
 			files = append(files, file)
 		}
@@ -129,8 +130,8 @@ func (f *Folder) list(ctx context.Context) (files []fileInfo, err error) {
 		words := strings.SplitN(line, " ", 3)
 		if len(words) == 3 && !filekind.Is(words[2], filekind.Foreign) {
 			size, _ := strconv.ParseInt(words[0], 10, 64) // find has printed both numbers
-			changed, _ := strconv.ParseInt(words[1], 10, 64)
-			files = append(files, fileInfo{name: words[2], size: size, changed: changed})
+			changed, _ := time.ParseDuration(words[1] + "s")
+			files = append(files, fileInfo{name: words[2], size: size, changed: changed.Nanoseconds()})
 		}
 	}
 	return files, nil

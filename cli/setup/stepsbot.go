@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	mathrand "math/rand/v2"
 	"slices"
@@ -109,7 +110,12 @@ func (r *run) bringData(ctx context.Context, s step) error {
 	if err != nil {
 		return err
 	}
-	if err := checkNeverServed(ctx, r.client(s.via)); err != nil {
+	err = checkNeverServed(ctx, r.client(s.via))
+	if errors.Is(err, errServedMeanwhile) && !r.secrets.FromPending { // an interrupted run has got as far as its deploy
+		r.printf("the bot has begun to run in the cluster meanwhile, and keeps its data\n")
+		return nil
+	}
+	if err != nil {
 		return err
 	}
 	if err := putFiles(ctx, r.deployer(s.via), set); err != nil {

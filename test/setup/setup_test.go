@@ -202,18 +202,19 @@ func TestMoveFromTheOldServer(t *testing.T) {
 	t.Cleanup(bot.Close)
 	wait.For(t, "the old bot", func() error { return wait.That(bot.Logged("1"), "%s", bot.Log()) })
 
-	s.run(1, s.firstSetup("root@b"+python), "the bot still runs on root@b", "--from root@b:/home/guest/my bot")
+	s.run(1, s.firstSetup("root@b"+python), "the bot still runs on root@b", "--from 'root@b:/home/guest/my bot'")
 	s.write(".env", "GREETING=only-for-tests\n")
 	line := s.firstSetup("--from 'admin@b:/home/guest/my bot' root@a" + python)
-	s.run(1, line, "the bot still runs on admin@b", "pm2 delete")
+	s.run(1, line, "the bot still runs on admin@b", "pm2 stop")
 	old.Kill()
 	must(t, old.Boot())
-	s.run(0, s.firstSetup("--from 'guest@b:my bot' root@a"+python))
+	line = s.firstSetup("--from 'guest@b:my bot' root@a" + python)
+	s.run(0, line)
 	s.counts()
 	if after := s.on(old, "cd /home/guest; tar -c --sort=name . | sha256sum"); after != before {
 		t.Error("the old server's folder has changed")
 	}
-	s.run(0, line, "only for the bot's first start")
+	s.run(0, line)
 	s.counts()
 }
 

@@ -55,7 +55,7 @@ func newSite(t *testing.T, servers int) *site {
 
 func newSiteOfBot(t *testing.T, servers int, token string) *site {
 	t.Parallel()
-	lab := sshlab.New(t, sshlab.Options{Servers: servers, NodeModules: os.Getenv("NODE_PATH")})
+	lab := sshlab.New(t, sshlab.Options{Servers: servers, NodeModules: os.Getenv("NODE_PATH"), PM2: pm2Modules()})
 	s := &site{Lab: lab, t: t, dir: t.TempDir()}
 	binary, err := build()
 	must(t, err)
@@ -171,6 +171,12 @@ func (s *site) on(m *sshlab.Machine, script string) string {
 func (s *site) counts() {
 	s.t.Helper()
 	s.run(0, "botnode wait --for ready --timeout 3m; botnode wait --for worker --timeout 3m")
+	s.answers()
+}
+
+// answers is counts for a bot that is connected already, with botnode or without.
+func (s *site) answers() {
+	s.t.Helper()
 	s.counted++
 	said, err := s.discord.Say(sim.Say{Guild: s.discord.GuildIDs()[0], Content: "!count"})
 	must(s.t, err)

@@ -3,5 +3,5 @@
 cd -- "$1" || exit 1
 printf '\0%s' "${SUDO_USER:+sudo}"
 find -L . \( -name node_modules -o -name .git -o -name .venv -o -name venv -o -name __pycache__ \
-	-o -name botnode-releases \) -prune -o -type f -printf '\0%s %Ts %P' 2>/dev/null
+	-o -name botnode-releases \) -prune -o -type f -printf '\0%s %T@ %P' 2>/dev/null
 exit 0

@@ -4,7 +4,6 @@
 starters() (
 	export LC_ALL=C
 	cd /
-	tab=$(printf '\t')
 	pm2_homes | sort -u | while read -r home; do
 		pm2_lists "$home"
 	done
@@ -123,7 +122,7 @@ pm2_entries() {
 
 # pm2_starters prints the entries of the list $1. Those of other programs have neither a name nor a folder.
 pm2_starters() {
-	while IFS=$tab read -r state marked name folder command; do
+	while IFS=$(printf '\t') read -r state marked name folder command; do
 		if [ -d "$folder" ] && may_be_bot "$command" && folder=$(bot_folder "$folder" "$command" "$marked"); then
 			starter "$1" "$user" "$own_home" "$state" "$name" "$folder"
 		elif [ -n "$state" ]; then
@@ -184,7 +183,7 @@ folder_of_unit() {
 	command=
 	marked=plain
 	# Without -r, read joins a line that ends in a backslash with the next.
-	while IFS='= 	' read key value; do
+	while IFS='= ' read key value; do
 		case $key in
 		User) user=$value ;;
 		WorkingDirectory) folder=${value#-} ;;
