@@ -1,4 +1,4 @@
-"""With this folder in PYTHONPATH, a bot that runs without botnode talks to the simulated Discord on the lab's laptop."""
+"""With this folder in PYTHONPATH, a bot without botnode talks to the simulated Discord on the lab's laptop."""
 
 import discord
 import yarl
