@@ -144,7 +144,7 @@ func (f *Folder) oldBot(ctx context.Context, mark string) (oldBot, error) {
 }
 
 // look runs a script that describes the folder, and returns what it prints.
-func (f *Folder) look(ctx context.Context, text string, input string) (string, error) {
+func (f *Folder) look(ctx context.Context, text, input string) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
 	var out boundedBuffer
