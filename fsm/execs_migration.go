@@ -54,6 +54,10 @@ func (w *Worker) endMigration(s *State, e Exec, failure string) {
 		Cause: SavedForMigration, CauseNumber: e.Release, Set: w.filesBeforeMigration, Paths: w.Files.InForce,
 	})
 	w.Releases.find(e.Release).Migration.Command = ""
+	// If the previous release comes back and crashes, the migrated data is the likelier cause. So its trial is over.
+	if previous := w.Releases.find(w.Releases.Previous); previous != nil && s.hasRules(rulesSavedFiles) {
+		previous.unproven = false
+	}
 	w.forgetFilesBeforeMigration()
 }
 

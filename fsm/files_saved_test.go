@@ -202,3 +202,12 @@ func TestSnapshotStoresOnlyHowSavedFilesDiffer(t *testing.T) {
 		t.Errorf("the snapshot has grown by %d bytes", grown)
 	}
 }
+
+func TestMigrationEndsTheTrialOfTheReleaseBefore(t *testing.T) {
+	b := migrationBench(t)
+	b.bot().Releases.find(1).unproven = true
+	b.must(&EndExec{b.migration(), ""})
+	if b.bot().Releases.find(1).unproven {
+		t.Error("crashes on the migrated files would roll release 1 back too")
+	}
+}

@@ -21,10 +21,10 @@ func TestWreckedFilesComeBack(t *testing.T) {
 	}
 	t.Parallel()
 	p := projectWithDatabase(t)
-	l := p.numbered(10, "ping")
-	for _, step := range []func(*project){migrationDeletesTooMuch, commandDeletesTooMuch} {
-		step(p)
-	}
+	migrationDeletesTooMuch(p)
+	l := p.numbered(10, "ping") // after the kill, which interrupts the commands that have begun
+	restoreAndUndo(p)
+	commandDeletesTooMuch(p)
 	l.finish()
 	p.noDeadLetters()
 	neitherReleaseStartsAfterTheMigration(p)
@@ -40,7 +40,9 @@ func migrationDeletesTooMuch(p *project) {
 	p.serves("two")
 	p.launch(host)
 	p.OK(host, "wait", "--for", "ready")
+}
 
+func restoreAndUndo(p *project) {
 	p.Wants("the restore", 0, 0, p.restores("saved-1"), "`botnode files restore saved-2`")
 	p.hasRows("1")
 	p.answers("!read data/log", "a")
