@@ -128,6 +128,10 @@ const RulesReleaseCommand = 10
 // RulesSharedWait are the first rules under which the parts of a worker share one limit for their quiet moments.
 const RulesSharedWait = 10
 
+// RulesNewFileLinks are the first rules whose nodes all know that the working directory may have links to files that
+// the bot has created in a release.
+const RulesNewFileLinks = 10
+
 // rulesSettings are the first rules under which a bot's settings override the nodes' flags for workers and alerts.
 const rulesSettings = 10
 

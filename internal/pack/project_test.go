@@ -132,6 +132,18 @@ func TestMemberOfAWorkspace(t *testing.T) {
 	}
 }
 
+func TestWhatARunningBotHasCreatedIsNotSent(t *testing.T) {
+	const release = releasesDir + "/node-joe/1-00000000000000ab/"
+	const app = release + "app/"
+	dir := folder(t, "bot.js", "db/.gitkeep", app+"words.json", app+"db/new.db", app+"db/new.db-wal", app+"cards/a.png",
+		release+`moved.json={"moved": ["words.json"]}`)
+	for _, name := range []string{"words.json", "db/new.db", "db/new.db-wal", "cards"} {
+		way := strings.Repeat("../", strings.Count(name, "/")) + app + name
+		must(t, os.Symlink(way, filepath.Join(dir, name)))
+	}
+	wantText(t, names(packed(t, Options{Dir: dir}).Set), "bot.js db/.gitkeep words.json")
+}
+
 func TestInANodesWorkingDirectory(t *testing.T) {
 	const app = "botnode-releases/node-joe/1-00000000000000ab/app/"
 	dir := folder(t, ".gitignore=logs/", "bot.js", "old.json", "cards/a.png", "cogs/a.py", "cogs/1.json", app+"words.json=hi", app+"images/a.png",

@@ -60,6 +60,7 @@ func Release(ctx context.Context, o Options) (*Packed, error) {
 	r := &Packed{Options: o}
 	p := packer{
 		Packed: r, tracked: map[string]bool{}, budget: filetar.Budget{MaxBytes: o.MaxBytes}, files: fileset.Changes{},
+		movedInto: map[string][]string{},
 	}
 	if err := p.open(ctx); err != nil {
 		return r, err
@@ -92,6 +93,8 @@ type packer struct {
 	tracked map[string]bool // the files that git tracks, and the folders above them
 	budget  filetar.Budget
 	files   fileset.Changes
+	// movedInto has the paths that a node has moved into each of its releases, by the release's folder.
+	movedInto map[string][]string
 }
 
 // open checks the options, and reads what git and a node know of the bot's folder.
@@ -164,6 +167,7 @@ func (p *packer) visit(ctx context.Context, name string, inIgnoredFolder bool) e
 		return err
 	}
 	p.noteStateFile(name, info)
+	p.noteNewFile(name)
 	ignored := inIgnoredFolder || p.ignores.match(name, info.IsDir())
 	// asked means that Include names this path, or a path below it.
 	asked := slices.ContainsFunc(p.Include, func(in string) bool { return fileset.Within(in, name) })

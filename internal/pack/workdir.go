@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/botnode/botnode/internal/filekind"
 	"github.com/botnode/botnode/internal/fileset"
@@ -26,13 +27,49 @@ var inRelease = regexp.MustCompile(`/node-[^/]+/\d+-[0-9a-f]{16,}/app/(.+)$`)
 // stat describes a path of the release. If the path is a link that stands in for one of the bot's files, stat describes
 // that file.
 func (p *packer) stat(name string) (fs.FileInfo, error) {
+	if p.releaseBehind(name) != "" {
+		return os.Stat(p.local(name))
+	}
+	return os.Lstat(p.local(name))
+}
+
+// releaseBehind returns the folder of the installed release into which a path is the link, or "" if it is no such link.
+func (p *packer) releaseBehind(name string) string {
 	local := p.local(name)
 	target, _ := os.Readlink(local) // "" for anything but a link
 	m := inRelease.FindStringSubmatch(filepath.ToSlash(target))
-	if m != nil && m[1] == name {
-		return os.Stat(local)
+	if m == nil || m[1] != name {
+		return ""
 	}
-	return os.Lstat(local)
+	dir := strings.TrimSuffix(filepath.ToSlash(target), "/app/"+name)
+	if filepath.IsAbs(dir) {
+		return dir
+	}
+	return filepath.Join(filepath.Dir(local), dir)
+}
+
+// noteNewFile adds a path to Written if it is the link to something that the running bot has created. Those are the
+// links whose files the node hasn't moved into the release.
+func (p *packer) noteNewFile(name string) {
+	dir := p.releaseBehind(name)
+	if dir == "" {
+		return
+	}
+	moved, isKnown := p.movedInto[dir]
+	if !isKnown {
+		var record struct {
+			Moved []string `json:"moved"`
+		}
+		text, _ := os.ReadFile(filepath.Join(dir, "moved.json"))
+		if json.Unmarshal(text, &record) != nil { // the bot has just ended
+			return
+		}
+		moved = record.Moved
+		p.movedInto[dir] = moved
+	}
+	if !slices.Contains(moved, name) {
+		p.Written = append(p.Written, name)
+	}
 }
 
 // readWritten finds out which paths the bot has written, if the folder is a node's working directory.

@@ -155,19 +155,25 @@ func removeJournals(at string) (err error) {
 
 // putLink puts a symbolic link at a location. It replaces a file or a link that is there in one step.
 func putLink(target, at string) error {
-	defer afterStep()
-	if err := os.MkdirAll(filepath.Dir(at), 0o700); err != nil {
-		return err
-	}
 	if !exists(at) {
-		return os.Symlink(target, at)
+		return addLink(target, at)
 	}
+	defer afterStep()
 	temp := filepath.Join(filepath.Dir(at), "link"+tempSuffix) // the name of at may be as long as a name can be
 	_ = os.Remove(temp)                                        // a crash may have left it
 	if err := os.Symlink(target, temp); err != nil {
 		return err
 	}
 	return os.Rename(temp, at)
+}
+
+// addLink puts a symbolic link at a location that has nothing. It fails if somebody has put a file there meanwhile.
+func addLink(target, at string) error {
+	defer afterStep()
+	if err := os.MkdirAll(filepath.Dir(at), 0o700); err != nil {
+		return err
+	}
+	return os.Symlink(target, at)
 }
 
 // withJournals calls move, which takes a file or a folder from one location to another in one step. If that file is a

@@ -58,6 +58,7 @@ func (m *Mover) enter(dir string, start start) (moved []string, err error) {
 	if err := m.moveAllIn(v); err != nil {
 		return nil, err
 	}
+	m.linkJournals(v)
 	for _, name := range v.Linked {
 		if err := m.replaceWithLink(v, name, filepath.Join(m.home, name)); err != nil {
 			return nil, err

@@ -32,7 +32,13 @@ func (m *Mover) removeDeadLink(name string) bool {
 	}
 	dir, hasSameName := strings.CutSuffix(filepath.Join(filepath.Dir(at), way), "/"+name)
 	isDead := hasSameName && fileset.Within(dir, m.store) && !HoldsFiles(dir)
-	return isDead && remove(at) == nil
+	if !isDead {
+		return false
+	}
+	for _, journal := range fileset.Journals(name) {
+		m.removeDeadLink(journal)
+	}
+	return remove(at) == nil
 }
 
 // isEdited reports whether the owner has replaced the home's link with a newer version of the file at used.

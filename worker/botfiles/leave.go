@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/botnode/botnode/internal/durable"
 	"github.com/botnode/botnode/internal/filekind"
@@ -84,6 +85,11 @@ func (m *Mover) moveBack(v *visit, name string, a *aside) (err error) {
 		if err == nil && exists(home) {
 			err = removeJournals(used)
 		}
+	case v.isJournalOfNewDatabase(name): // it goes home with that database
+		if homeHasOurLink {
+			return remove(home)
+		}
+		return nil
 	case homeHasOurLink: // the usual case
 		err = withJournals(used, home, moveOverLink)
 	case exists(home) && m.isPristine(v, name):
@@ -99,6 +105,16 @@ func (m *Mover) moveBack(v *visit, name string, a *aside) (err error) {
 		return err
 	}
 	return putLink(home, used)
+}
+
+// isJournalOfNewDatabase is for a file that was moved into a release by itself, as when the owner has deleted bot.db
+// and left bot.db-wal. It reports whether the program has since created the database of that journal.
+func (v *visit) isJournalOfNewDatabase(name string) bool {
+	return slices.ContainsFunc(fileset.Journals(""), func(suffix string) bool {
+		database, found := strings.CutSuffix(name, suffix)
+		isNew := found && !v.contents.has(database) && isReal(filepath.Join(v.dir, database))
+		return isNew && !slices.Contains(v.Replicated, name) && !filekind.Is(database, filekind.Code)
+	})
 }
 
 // isBack reports whether a release has only a link in the place of a file, which is then in the home. That link leads
@@ -147,7 +163,7 @@ func (m *Mover) findNew(v *visit, w written, folder string) (names []string, all
 			}
 			names = append(names, below...)
 			all = all && allBelow
-		case filekind.Is(name, filekind.Code) && exists(home) && !w.covers(name):
+		case filekind.Is(name, filekind.Code) && exists(home) && !w.covers(name) && resolve(home) != resolve(at):
 			all = false
 		default:
 			names = append(names, name)
@@ -223,6 +239,8 @@ func (m *Mover) bringHome(v *visit, name string, homeIsTheBots bool, a *aside) e
 	home := filepath.Join(m.home, name)
 	used := filepath.Join(v.dir, name)
 	switch {
+	case isSameFile(home, used) && resolve(home) == resolve(used): // a link in the home leads to the release's folder
+		return nil
 	case isSameFile(home, used): // a journal that a crash has left at both locations
 		return remove(used)
 	case homeIsTheBots && isNewerFile(home, used):

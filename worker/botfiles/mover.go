@@ -20,6 +20,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/worker"
+	"github.com/botnode/botnode/worker/files"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -66,6 +67,7 @@ type Mover struct {
 	home    string              // without links
 	running map[string]int      // how many programs run in each folder, which may be the home
 	moved   map[string][]string // the replicated paths that were moved into each of those folders
+	linkers []*linker           // one for each visit; nil when files have been moved since the last UpdateLinks
 }
 
 // New returns a mover, which touches nothing yet.
@@ -147,12 +149,19 @@ func (m *Mover) prepare(dir string, at *worker.Place, s Start) (err error) {
 	for _, name := range slices.Concat(at.Files, children(m.home, "")) {
 		m.removeDeadLink(name)
 	}
-	switch {
-	case dir == m.home:
-		return remove(filepath.Join(m.store, comparedFile))
-	case m.running[dir] > 0:
+	if dir != m.home && m.running[dir] > 0 {
 		at.Moved = m.moved[dir]
 		return nil
+	}
+	visits, err := m.visits()
+	if err != nil {
+		return err
+	}
+	if err := m.removeNewLinks(visits); err != nil {
+		return err
+	}
+	if dir == m.home {
+		return remove(filepath.Join(m.store, comparedFile))
 	}
 	at.Moved, err = m.enter(dir, m.describe(at, s))
 	return err
@@ -201,6 +210,9 @@ func (m *Mover) leaveUnused() error {
 		if m.running[v.dir] > 0 {
 			continue
 		}
+		if err := m.removeNewLinks(visits); err != nil {
+			return err
+		}
 		others := slices.Delete(slices.Clone(visits), i, i+1)
 		if err := m.leave(v, others); err != nil {
 			return err
@@ -216,12 +228,34 @@ func (m *Mover) TakeEdits() {
 	defer a.report()
 	for dir, names := range m.moved {
 		for _, name := range names {
-			home := filepath.Join(m.home, name)
-			used := filepath.Join(dir, name)
 			// After a failure, leave decides between the two versions.
-			if m.isEdited(name, used) && exchange(home, used) == nil && a.take(home, name) == nil {
-				_ = putLink(m.wayTo(dir, name), home)
+			if m.isEdited(name, filepath.Join(dir, name)) && m.takeEdit(dir, name, a) == nil {
+				_ = putLink(m.wayTo(dir, name), filepath.Join(m.home, name))
 			}
 		}
 	}
+}
+
+// takeEdit moves a file from the home into the release in dir, and the release's version aside. Each version of a
+// database keeps its own journals.
+func (m *Mover) takeEdit(dir, name string, a *aside) error {
+	home := filepath.Join(m.home, name)
+	used := filepath.Join(dir, name)
+	for _, journal := range fileset.Journals(name) {
+		if at := filepath.Join(m.home, journal); isLinkTo(at, m.wayTo(dir, journal)) {
+			if err := remove(at); err != nil {
+				return err
+			}
+		}
+	}
+	if slices.ContainsFunc(slices.Concat(fileset.Journals(home), fileset.Journals(used)), exists) {
+		if err := a.take(used, name); err != nil {
+			return err
+		}
+		return withJournals(home, used, files.Move)
+	}
+	if err := exchange(home, used); err != nil {
+		return err
+	}
+	return a.take(home, name)
 }

@@ -19,7 +19,7 @@ func TestReplicatedFilesAreRealInARelease(t *testing.T) {
 	dir := b.install("bot.js=1")
 	end := b.start(1)
 	b.has(dir, "bot.js=1 config.js=c data/a.json=a db/bot.db=d db/bot.db-wal=w")
-	b.has(b.home, "bot.js=0 config.js@=c data@ db/bot.db@=d new.db@")
+	b.has(b.home, "bot.js=0 config.js@=c data@ db/bot.db@=d db/bot.db-wal@=w new.db@")
 
 	b.must(os.RemoveAll(dir + "/data"))
 	b.write(dir, "data/b.json=b new.db=n")
@@ -318,6 +318,7 @@ func TestACrashAtAnyStepOfASwitchLosesNothing(t *testing.T) {
 		end := b.start(1)
 		b.write(first, written)
 		crashed = crashes(steps, func() {
+			b.m.UpdateLinks()
 			end()
 			b.start(2)
 		})

@@ -112,6 +112,8 @@ type visit struct {
 	// Moved are the files and folders that were moved into the release, and Linked those that it has links to.
 	Moved  []string `json:"moved,omitempty"`
 	Linked []string `json:"linked,omitempty"`
+	// LinkedIn are the folders in which the home may have links to new files, besides the top and the folders of Moved.
+	LinkedIn []string `json:"linked_in,omitempty"`
 	// Replicated are the paths that the cluster replicates. Those that aren't in Moved are left to worker/files.
 	Replicated []string `json:"replicated,omitempty"`
 }

@@ -26,8 +26,9 @@ import (
 	"github.com/botnode/botnode/worker/survey"
 )
 
-// editInterval is how often a running bot's replicated files are checked for an edit in the working directory.
-const editInterval = time.Second
+// linkInterval is how often the working directory's links to a running bot's files are checked, for an edit of the
+// owner's and for files that have come or gone.
+const linkInterval = time.Second
 
 // Options configure a Folder.
 type Options struct {
@@ -105,7 +106,7 @@ func (f *Folder) Run(ctx context.Context) {
 	defer loops.Wait()
 	if f.acceptsDeploys() {
 		loops.Go(func() { f.installer.Run(ctx) })
-		loops.Go(func() { pause.Every(ctx, editInterval, func(time.Time) { f.takeEdits() }) })
+		loops.Go(func() { pause.Every(ctx, linkInterval, func(time.Time) { f.checkLinks() }) })
 	}
 	if f.acceptsDeploys() || f.o.Survey {
 		loops.Go(func() { pause.Every(ctx, survey.Interval, func(time.Time) { f.updateSurvey(ctx) }) })
@@ -115,10 +116,11 @@ func (f *Folder) Run(ctx context.Context) {
 	}
 }
 
-func (f *Folder) takeEdits() {
+func (f *Folder) checkLinks() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.mover.TakeEdits()
+	f.mover.UpdateLinks()
 }
 
 func (f *Folder) updateSurvey(ctx context.Context) {

@@ -262,6 +262,24 @@ func TestWrittenFilesStayThroughADeployAndARollback(t *testing.T) {
 	b.has(dir, "bot.js=1 xp.txt=3 warns.json=six new.txt=n")
 }
 
+func TestANewDatabaseAppearsInTheWorkingDirectory(t *testing.T) {
+	for name, replicated := range map[string][]string{"replicated": {"bot.db"}, "only on this node": nil} {
+		t.Run(name, func(t *testing.T) {
+			b := newBed(t, "bot.js=0", replicated...)
+			b.deploy("bot.js=1")
+			dir, end := b.start()
+			b.write(dir, "bot.db=d bot.db-wal=w")
+			wait.Until(t, "the WAL has a link", func() bool { return describe(b.home, "bot.db-wal") == "bot.db-wal@=w" })
+			b.has(b.home, "bot.db@=d")
+			end()
+			b.has(b.home, "bot.db=d bot.db-wal=w")
+			if got := b.committed("bot.db-wal"); (got == "w") != (replicated != nil) {
+				t.Errorf("the cluster has the WAL %q", got)
+			}
+		})
+	}
+}
+
 func TestAnEditInTheWorkingDirectoryReachesTheRunningBot(t *testing.T) {
 	b := newBed(t, "bot.js=0 words.txt=old", "words.txt")
 	b.deploy("bot.js=1")
