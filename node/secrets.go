@@ -54,8 +54,9 @@ func (n *Node) HideOutput(text string) string {
 // followEnv keeps the secrets of Hide up to date.
 func (n *Node) followEnv(ctx context.Context) {
 	for {
+		stale := n.readEnvSecrets()
 		select {
-		case <-n.readEnvSecrets():
+		case <-stale:
 		case <-ctx.Done():
 			return
 		}
@@ -67,12 +68,10 @@ func (n *Node) readEnvSecrets() <-chan struct{} {
 	e := &n.envSecrets
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	select {
-	case <-e.stale:
-	default:
-		if e.stale != nil {
-			return e.stale
-		}
+	if e.isUpToDate() {
+		return e.stale
+	}
+	if e.bots == nil {
 		e.bots = make(map[string]*botSecrets)
 	}
 	e.stale = n.TopologyChanged() // before the state is read, so that no change is missed
@@ -103,11 +102,22 @@ func (n *Node) readEnvSecrets() <-chan struct{} {
 	return e.stale
 }
 
-// update takes a bot's variables, replicated files and webhook, and reports whether its secrets have changed.
+// isUpToDate reports whether the state has been read, and hasn't changed since. The caller holds mu.
+func (e *envSecrets) isUpToDate() bool {
+	select {
+	case <-e.stale:
+		return false
+	default:
+		return e.stale != nil
+	}
+}
+
+// update takes a bot's variables, replicated files and webhook, and reports whether its secrets have changed. It
+// runs at each commit of the files, so its cost mustn't depend on their number.
 func (b *botSecrets) update(env *fsm.Env, files fileset.Set, webhook string) bool {
 	var envFiles []*fileset.File
 	var sums []fileset.Sum
-	for f := range files.All() {
+	for f := range files.EnvFiles() {
 		if envfile.HasName(f.Path) {
 			envFiles = append(envFiles, f)
 			sums = append(sums, f.Sum())

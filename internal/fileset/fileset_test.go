@@ -169,3 +169,30 @@ func FuzzApply(f *testing.F) {
 		}
 	})
 }
+
+func TestEnvFilesFollowTheChanges(t *testing.T) {
+	var s Set
+	for _, step := range []struct{ changes, want string }{
+		{"a=1 b/.env=1 .env=1", ".env=1 b/.env=1"},
+		{"a=2 c=1", ".env=1 b/.env=1"},
+		{".env=2 a.env=1 b/.env", ".env=2 a.env=1"},
+		{".env a.env .env.gone", ""},
+	} {
+		changes := Changes{}
+		for word := range strings.FieldsSeq(step.changes) {
+			path, text, stays := strings.Cut(word, "=")
+			changes[path] = nil
+			if stays {
+				changes[path] = &File{Path: path, Contents: Of([]byte(text))}
+			}
+		}
+		s = s.With(changes)
+		var got []string
+		for f := range s.EnvFiles() {
+			got = append(got, f.Path+"="+string(f.Bytes()))
+		}
+		if strings.Join(got, " ") != step.want {
+			t.Errorf("after %s: %q, want %s", step.changes, got, step.want)
+		}
+	}
+}

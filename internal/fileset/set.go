@@ -27,6 +27,8 @@ type Set struct {
 	files []*File // sorted by path
 	size  int64
 	sum   Sum
+	// envFiles are those of files that have ".env" in their paths, or nil.
+	envFiles []*File
 }
 
 // Len returns the number of entries, including folders.
@@ -50,6 +52,9 @@ func (s Set) Sum() Sum { return s.sum }
 
 // All yields the files in the order of their paths. They must not be changed.
 func (s Set) All() iter.Seq[*File] { return slices.Values(s.files) }
+
+// EnvFiles yields those of All that have ".env" in their paths, without a look at the others.
+func (s Set) EnvFiles() iter.Seq[*File] { return slices.Values(s.envFiles) }
 
 // Get returns a file, or nil.
 func (s Set) Get(path string) *File {
@@ -95,7 +100,24 @@ func (s Set) With(changes Changes) Set {
 		}
 	}
 	s.files = append(s.files, rest...)
+	s.envFiles = envFilesAfter(s.envFiles, changes)
 	return s
+}
+
+// envFilesAfter returns the field envFiles of a set after changes.
+func envFilesAfter(before []*File, changes Changes) (after []*File) {
+	for _, f := range before {
+		if _, isChanged := changes[f.Path]; !isChanged {
+			after = append(after, f)
+		}
+	}
+	for path, f := range changes {
+		if f != nil && strings.Contains(path, ".env") {
+			after = append(after, f)
+		}
+	}
+	slices.SortFunc(after, func(a, b *File) int { return strings.Compare(a.Path, b.Path) })
+	return after
 }
 
 // count adds a file to the set's size and sum if sign is 1, and takes it out if sign is -1. The sum is the XOR of the
