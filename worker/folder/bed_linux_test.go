@@ -30,6 +30,8 @@ type cluster struct {
 	// beforeCommit is called before each proposal of the replication.
 	beforeCommit atomic.Pointer[func()]
 	syncErr      error
+	// onSync is called at each Sync, which is when a node that doesn't lead is sure to have applied its proposals.
+	onSync func()
 }
 
 func (c *cluster) Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, error) {
@@ -39,7 +41,12 @@ func (c *cluster) Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, err
 	return c.Apply(ctx, func(*fsm.State) fsm.Command { return cmd })
 }
 
-func (c *cluster) Sync(context.Context) error { return c.syncErr }
+func (c *cluster) Sync(context.Context) error {
+	if c.onSync != nil {
+		c.onSync()
+	}
+	return c.syncErr
+}
 
 // bed is a node's folder, with the test in the place of the supervisor and of the bot. Its methods take lists of files
 // as words of the form name=text. Its releases have nothing to install, so no process is started.

@@ -39,6 +39,17 @@ func TestTheReplicationWorksOnlyWhileTheFilesAreInTheRelease(t *testing.T) {
 	}
 }
 
+// A node hides the values of the .env in its state, and the program may print one in its first line.
+func TestTheNodeHasAppliedItsOwnEnvFileBeforeTheProgramStarts(t *testing.T) {
+	b := newBed(t, "bot.js=0 .env=KEY=a-secret", ".env")
+	var applied string
+	b.cluster.onSync = func() { applied = b.committed(".env") }
+	b.start()
+	if applied != "KEY=a-secret" {
+		t.Errorf("at the start, the node may have only this .env: %q", applied)
+	}
+}
+
 func TestTheFilesStayInTheReleaseUntilTheLastCommit(t *testing.T) {
 	b := newBed(t, "bot.js=0 xp.txt=1", "xp.txt")
 	b.deploy("bot.js=1")
