@@ -149,6 +149,13 @@ func (a *authenticator) rightAfterSync(r *http.Request, token string) (fsm.Admin
 // up.
 const syncTimeout = time.Second
 
+// syncBriefly waits until the node has applied all that is committed, but gives up after syncTimeout.
+func (q *request) syncBriefly() {
+	ctx, cancel := context.WithTimeout(q.Context(), syncTimeout)
+	defer cancel()
+	_ = q.state.Sync(ctx)
+}
+
 const hintToken = "set BOTNODE_ADMIN_TOKEN or BOTNODE_ADMIN_TOKEN_FILE to a token from `botnode admin-token create`, " +
 	"or to the token that the node was started with"
 

@@ -36,12 +36,9 @@ func getConfig(q *request) error {
 
 // catchUp waits until the node has applied all that is committed. A node without a leader goes on with what it has.
 func (q *request) catchUp() {
-	if q.state.Freshness().Stale {
-		return
+	if !q.state.Freshness().Stale {
+		q.syncBriefly()
 	}
-	ctx, cancel := context.WithTimeout(q.Context(), syncTimeout)
-	defer cancel()
-	_ = q.state.Sync(ctx)
 }
 
 // putConfig replaces a bot's configuration. The request has to name the revision that it replaces, in the body or in

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -143,9 +142,7 @@ func (q *request) viewCommitted(f func(*fsm.Bot) error) (bot string, err error) 
 // viewRecent is like viewCommitted, but without a quorum it shows what this node has. The loss of the quorum is when an
 // operator may need the files most.
 func (q *request) viewRecent(f func(*fsm.Bot) error) (bot string, err error) {
-	ctx, cancel := context.WithTimeout(q.Context(), syncTimeout)
-	defer cancel()
-	_ = q.state.Sync(ctx)
+	q.syncBriefly()
 	return q.viewFiles(f)
 }
 
