@@ -79,23 +79,16 @@ func refuseMoves(moves []pack.Move, replicated []string, cluster []api.File) err
 		return nil
 	}
 	var pairs, targets []string
-	var overwrites string
+	var overwrites bool
 	for _, m := range moves {
 		pairs = append(pairs, m.From+" to "+m.To)
 		targets = append(targets, m.To)
 		if count, _ := amountWithin(cluster, m.To); count > 0 {
-			overwrites = ", which replaces what the cluster has at the new path"
+			overwrites = true
 		}
 	}
-	cure := "deploy with a --migrate COMMAND that copies it"
-	if command := pack.CopyCommand(moves); command != "" {
-		cure = "deploy with --migrate '" + command + "'"
-	}
-	if targets = fileset.Uncovered(replicated, fileset.Roots(targets)); len(targets) > 0 {
-		cure = "run `botnode files add " + strings.Join(targets, " ") + "`, and " + cure
-	}
+	cure := pack.MoveCure(moves, fileset.Uncovered(replicated, fileset.Roots(targets)), overwrites)
 	err := fmt.Errorf("%w: nothing was changed, because the code moves %s, and the bot's data wouldn't follow",
 		errs.ErrRefused, visible(fewPaths(pairs)))
-	hint := fmt.Sprintf("to take the data along, %s%s; --leave-files leaves it where it is", visible(cure), overwrites)
-	return errs.WithHint(err, hint)
+	return errs.WithHint(err, string(visible(cure)))
 }

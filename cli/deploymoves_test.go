@@ -28,7 +28,7 @@ func TestWhichMovesOfReplicatedFilesAreRefused(t *testing.T) {
 		},
 		"into a replicated folder": {move: file, cluster: "old/a.json", replicated: "old new", says: "along, deploy"},
 		"a folder":                 {move: folder, cluster: "old/b.json", says: "--migrate 'cp -RL old/. new';"},
-		"after a rollback":         {move: file, cluster: "old/a.json new/a.json", says: "which replaces what the"},
+		"after a rollback":         {move: file, cluster: "old/a.json new/a.json", says: "which replaces the data"},
 		"a database, once more":    {move: folder, cluster: "old/a.db new/a.db", says: "new && a=$(readlink -e old/a.db"},
 
 		"the bot hasn't changed it": {move: file, cluster: "old/a.json", sum: blank.Sum().String()},

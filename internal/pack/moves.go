@@ -24,6 +24,22 @@ type Move struct {
 // plainPath matches a path that needs no quotes in a shell, and that no program takes for an option.
 var plainPath = regexp.MustCompile(`^[\w.][\w./+@-]*$`)
 
+// MoveCure tells the user how to deploy a release with moves, without leaving the bot's data behind. unreplicated are
+// the new paths that have to be replicated first. overwrites says that a new path has data already.
+func MoveCure(moves []Move, unreplicated []string, overwrites bool) string {
+	cure := "deploy with a --migrate COMMAND that copies it"
+	if command := CopyCommand(moves); command != "" {
+		cure = "deploy with --migrate '" + command + "'"
+	}
+	if len(unreplicated) > 0 {
+		cure = "run `botnode files add " + strings.Join(unreplicated, " ") + "`, and " + cure
+	}
+	if overwrites {
+		cure += ", which replaces the data at the new path"
+	}
+	return "to take the data along, " + cure + "; --leave-files leaves it where it is"
+}
+
 // CopyCommand returns a shell command for --migrate that copies the bot's data to its new paths. The command has no
 // single quote, and leaves the old files for a rollback. It is "" if a path would need quotes, or if two moves
 // have one target.

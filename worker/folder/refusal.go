@@ -15,13 +15,13 @@ func (f *Folder) refusal(dir string, current, next *fsm.Release) string {
 	replaced, removed := f.conflicts(dir, current.Set, next.Set)
 	var moves []pack.Move
 	var moved, missed []string // the removed files whose new paths are known, and the others
-	var overwrites string
+	var overwrites bool
 	for _, name := range removed {
 		to, isUntracked := fateOf(name, current.Set, next.Set)
 		// The new path is the bot's already if the move was deployed before, and then rolled back.
 		if i := slices.Index(replaced, to); i >= 0 {
 			replaced = slices.Delete(replaced, i, i+1)
-			overwrites = ", which replaces what the bot has at the new path"
+			overwrites = true
 		}
 		// A release whose migration is done can be next only through `botnode rollback`.
 		isMigrated := pack.Mentions(next.Migration.Command, name) || next.Migration.IsDone()
@@ -39,10 +39,9 @@ func (f *Folder) refusal(dir string, current, next *fsm.Release) string {
 	if len(replaced) > 0 {
 		return whyReplaced(replaced, removed)
 	}
-	if command := pack.CopyCommand(moves); command != "" {
-		why := "the bot has changed " + releases.SomeOf(moved) + ", which this release moves. " +
-			"To take the bot's data along, deploy with --migrate '" + command + "'" + overwrites +
-			". --leave-files leaves it where it is"
+	if pack.CopyCommand(moves) != "" {
+		why := "the bot has changed " + releases.SomeOf(moved) + ", which this release moves: " +
+			pack.MoveCure(moves, nil, overwrites)
 		if len(why) <= fsm.MaxKey {
 			return why
 		}

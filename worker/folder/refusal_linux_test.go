@@ -16,7 +16,7 @@ func TestAReleaseThatLacksAFileWhichTheBotHasChanged(t *testing.T) {
 		flags fsm.WriteFiles
 		says  string // "" if the deploy goes ahead
 	}{
-		"moved":             {files: "data/warns.json=blank" + others, says: "--migrate '" + copyWarns + "'. "},
+		"moved":             {files: "data/warns.json=blank" + others, says: "--migrate '" + copyWarns + "'; "},
 		"moved and changed": {files: "data/warns.json=other" + others, says: copyWarns},
 		"moved and ignored": {files: "data/warns.json=blank .gitignore=warns.json" + others, says: copyWarns},
 		"renamed":           {files: "strikes.json=blank" + others, says: "'cat warns.json > strikes.json'"},
