@@ -147,9 +147,11 @@ func (f *Folder) endExecs() {
 func (f *Folder) mayJoin(at *worker.Place) bool {
 	isInTheWay := func(other *run) bool {
 		sharesFolder := other.at.Release == at.Release && (at.Release == 0 || other.at.Dir == at.Dir)
+		isWholeCopy := !at.IsExec && at.Part == nil
+		copiesMeet := isWholeCopy && !other.at.IsExec
 		// A copy with an overlap will meet its successor, so it mustn't take over files that were moved for an exec.
-		copiesMeet := !at.IsExec && at.Part == nil && (!other.at.IsExec || at.Overlap)
-		return !sharesFolder || copiesMeet
+		overlapMeetsExec := isWholeCopy && at.Overlap && other.at.IsExec
+		return !sharesFolder || copiesMeet || overlapMeetsExec
 	}
 	return f.releasesMayMeet(at) || !slices.ContainsFunc(f.runs, isInTheWay)
 }
