@@ -1,9 +1,7 @@
 package cli
 
 import (
-	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -21,20 +19,19 @@ const hintNewerRules = "upgrade all nodes, as with `botnode setup --upgrade`, an
 // projectCommand returns the command of the project file that goes with a deploy of dir, or nil if there is no such
 // file. A file above dir may be a stranger's, so it counts only if the cluster was found by it.
 func (a deployCommands) projectCommand(dir string) (*[]string, error) {
-	file, err := project.Find(dir)
-	_, ownErr := os.Lstat(filepath.Join(dir, project.FileName))
-	isStrangers := ownErr != nil && a.target.botFolder == ""
-	if errors.Is(err, project.ErrNoFile) || (err != nil && isStrangers) {
+	folder, found := project.FolderOf(dir)
+	if !found {
 		return nil, nil //nolint:nilnil // the release keeps the current command
 	}
+	deployed, _ := filepath.Abs(dir) // FolderOf has done the same
+	if mayBeStrangers := folder != deployed && folder != a.target.botFolder; mayBeStrangers {
+		a.warnf("the command in %s doesn't count, since that file is outside of the deployed folder\n",
+			visible(filepath.Join(folder, project.FileName)))
+		return nil, nil //nolint:nilnil // as above
+	}
+	file, err := project.Read(folder)
 	if err != nil {
 		return nil, &usageError{err}
-	}
-	deployed, _ := filepath.Abs(dir) // Find has done the same
-	if file.Dir != deployed && file.Dir != a.target.botFolder {
-		a.warnf("the command in %s doesn't count, since that file is outside of the deployed folder\n",
-			visible(file.Path()))
-		return nil, nil //nolint:nilnil // as above
 	}
 	return &file.Command, nil
 }
@@ -45,8 +42,9 @@ func (p *deployPlan) fitTo(base *api.ReleaseSums) error {
 	o := p.options
 	if p.mayBeAnotherCluster(base) {
 		o.Command = nil
-		p.warnf("the nodes keep their own command, which isn't that of %s, since this may be another cluster than "+
-			"the project's; to change that, deploy once without --http and a token of your own\n", project.FileName)
+		p.warnf("the nodes keep their own command, which isn't that of %s: --http, or the admin token in the "+
+			"environment, may belong to another cluster than the project's. If it is the project's, deploy once "+
+			"with neither of them\n", project.FileName)
 	}
 	if base.Rules >= fsm.RulesReleaseCommand {
 		p.tellOfCommand(base.Command)

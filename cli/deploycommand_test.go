@@ -69,12 +69,12 @@ func TestDeployTakesTheProjectsCommand(t *testing.T) {
 func TestAnotherClusterKeepsItsOwnCommand(t *testing.T) {
 	onDeployBed(t, func(b *deployBed) {
 		b.nameCommand("[node, bot.js, --config, production.json]")
-		b.during(b.serves(1, 0), "deploy "+b.dir, 0, "keep their own command")
+		b.during(b.serves(1, 0), "deploy "+b.dir, 0, "keep their own command", "with neither of them")
 		b.wantCommand("")
 
 		b.nameCommand("no list")
 		writeInto(b.T, b.dir, "below/bot.js=1")
-		b.during(b.serves(2, 1), "deploy "+b.dir+"/below", 0, "^sending")
+		b.during(b.serves(2, 1), "deploy "+b.dir+"/below", 0, "sending", "doesn't count")
 	})
 }
 

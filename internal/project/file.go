@@ -57,26 +57,41 @@ func New(dir string) *File { return &File{Dir: dir, ID: strings.ToLower(rand.Tex
 
 // Find reads the project file of dir, or of the nearest folder above dir that has one. It may return ErrNoFile.
 func Find(dir string) (*File, error) {
+	folder, found := FolderOf(dir)
+	if !found {
+		return nil, ErrNoFile
+	}
+	return Read(folder)
+}
+
+// FolderOf returns the folder whose file Find reads, as an absolute path.
+func FolderOf(dir string) (folder string, found bool) {
 	dir, err := filepath.Abs(dir)
-	if err != nil {
-		return nil, ErrNoFile // the working directory has been removed
+	if err != nil { // the working directory has been removed
+		return "", false
 	}
 	for {
-		f, err := Read(dir)
-		above := filepath.Dir(dir)
-		if !errors.Is(err, ErrNoFile) || above == dir {
-			return f, err
+		if _, err := os.Stat(filepath.Join(dir, FileName)); !meansNoFile(err) {
+			return dir, true
 		}
-		dir = above
+		if dir == filepath.Dir(dir) {
+			return "", false
+		}
+		dir = filepath.Dir(dir)
 	}
+}
+
+// meansNoFile is also true for a folder that the user can't look into, which isn't the user's project.
+func meansNoFile(err error) bool {
+	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission)
 }
 
 // Read reads the project file of dir. It may return ErrNoFile.
 func Read(dir string) (*File, error) {
 	f := &File{Dir: dir}
 	info, err := os.Stat(f.Path())
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
-		return nil, ErrNoFile // a folder that the user can't look into isn't the user's project
+	if meansNoFile(err) {
+		return nil, ErrNoFile
 	}
 	if err == nil && !info.Mode().IsRegular() {
 		return nil, fmt.Errorf("%s is not a regular file", f.Path())
