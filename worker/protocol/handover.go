@@ -37,14 +37,11 @@ func (h *handover) isDone(confirmed bool, now Time) bool {
 }
 
 // checkHandover keeps the copy's jobs and ports paused while it has a successor, and resumes them if the successor has
-// failed. It also ends the copy's overlap when that setting is turned off.
+// failed.
 func (c *WorkerCopy) checkHandover(v *view) {
 	if c.status.hasServed && c.settings.Overlap {
 		c.handover.set(c.hasSuccessor(v), c.now())
 		c.addons.setPaused(c.host, c.handover.paused)
-		// An overlap that the owner has turned off may be doing harm. So it ends at once, unless it has begun.
-		hasBegun := c.handover.paused || c.status.isDraining()
-		c.settings.Overlap = c.supervisor.settings.Overlap || hasBegun
 	}
 }
 

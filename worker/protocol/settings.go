@@ -25,6 +25,15 @@ func (s *Supervisor) followSettings(state *fsm.State) {
 	s.send(link.Message{Op: link.OpSettings, Settings: new(s.settings)})
 }
 
+// followOverlapSetting ends the overlap of a serving copy at once if the owner has turned it off, since it may be doing
+// harm. An overlap that has begun goes on, which is why this runs after checkHandover.
+func (c *WorkerCopy) followOverlapSetting() {
+	hasBegun := c.handover.paused || c.status.isDraining()
+	if c.status.hasServed && !c.supervisor.settings.Overlap && !hasBegun {
+		c.settings.Overlap = false
+	}
+}
+
 // followSettings gives the next copy the settings in force. An offer has told the state whether its copy may run beside
 // another, so it is replaced if that has changed.
 func (o *offerer) followSettings(consumer *fsm.Consumer) {

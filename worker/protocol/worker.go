@@ -147,6 +147,7 @@ func (c *WorkerCopy) serve(state *fsm.State) {
 	c.checkTrial(&v)
 	c.checkCanary(&v)
 	c.checkHandover(&v)
+	c.followOverlapSetting()
 	c.checkLoading()
 	c.checkQuietWait(&v)
 	c.followAllow(&v)
