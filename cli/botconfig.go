@@ -30,6 +30,8 @@ type botKey struct {
 	decode func(c *fsm.Config, n ast.Node) error
 	// effect says how a change takes effect while the bot runs.
 	effect string
+	// effectOfValue replaces effect for some new values.
+	effectOfValue map[string]string
 }
 
 // botConfig is a bot's configuration under construction.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -374,7 +375,8 @@ func (a configCommands) printDiff(before, after []configLine) bool {
 	for _, k := range botKeyTable {
 		matches := func(key string) bool { return key == k.name || strings.HasPrefix(key, k.name+".") }
 		if slices.ContainsFunc(changed, matches) {
-			a.printf("%s\n", a.style.dim("  "+k.name+" takes effect: "+k.effect))
+			effect := cmp.Or(k.effectOfValue[next[k.name]], k.effect)
+			a.printf("%s\n", a.style.dim("  "+k.name+" takes effect: "+effect))
 		}
 	}
 	return len(changed) > 0

@@ -28,11 +28,18 @@ const (
 	effectNextStart      = "at the bot's next start. A running bot keeps the old value until you run `botnode restart`"
 )
 
+// overlapEffects are the values that turn the overlap off, which the running bot follows at once.
+var overlapEffects = map[string]map[string]string{
+	link.KeyOverlap:   {"false": effectWithoutRestart},
+	link.KeyExclusive: {"true": "immediately for the overlap, and for the standby " + effectNextStart},
+}
+
 // overridingKeys returns the rows of botKeyTable for those keys. The webhook has none, since it is a secret.
 func overridingKeys() (keys []botKey) {
 	usage := func(flag string) string { return "overrides `--" + flag + "` on all nodes; default removes the key" }
 	for _, k := range link.SettingKeys {
 		key := botKey{name: k.Name, usage: usage(k.Flag()), set: setWorkerSetting(k), effect: effectNextStart}
+		key.effectOfValue = overlapEffects[k.Name]
 		if k.AtOnce {
 			key.effect = effectWithoutRestart
 		}

@@ -77,7 +77,7 @@ func TestBotHasOneSetOfRulesAfterAFailover(t *testing.T) {
 
 		out := c.OK("robert", "config", "set", "worker_reruns=crash", "worker_overlap=no", "worker_start_timeout=3m")
 		c.Wants("config set", 0, 0, out, "worker_reruns takes effect: at the bot's next start", "`botnode restart`",
-			"worker_start_timeout takes effect: immediately")
+			"worker_start_timeout takes effect: immediately", "worker_overlap takes effect: immediately")
 		c.matches("robert", `worker_reruns +crash +the bot's configuration; the running bot has \w+ until`, "config", "get")
 		if left := c.differingFlags(); left != "" {
 			t.Errorf("with the settings: %s", left)
