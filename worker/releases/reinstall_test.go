@@ -148,7 +148,7 @@ func TestAnUnpinnedPackageGetsItsNewVersion(t *testing.T) {
 	for program, manager := range packageManagers {
 		t.Run(program, func(t *testing.T) {
 			if _, err := exec.LookPath(program); err != nil {
-				t.Skip(err)
+				t.Skipf("it needs %s in PATH: %v", program, err)
 			}
 			b := newBed(t)
 			b.must(os.Remove(filepath.Join(b.home, "bin/node")))
