@@ -149,9 +149,9 @@ func formatLogLine(s style, l *api.LogLine) painted {
 	case l.Stream == api.LogStderr:
 		return origin + s.red(" err | ") + text
 	case l.Kind == api.LogCrash:
-		return origin + s.red(" botnode: "+l.Text)
+		return origin + s.red(" "+botlog.OwnPrefix+l.Text)
 	}
-	return origin + s.yellow(" botnode: "+l.Text)
+	return origin + s.yellow(" "+botlog.OwnPrefix+l.Text)
 }
 
 // warnOfMissing names the nodes whose lines have begun to be missing.

@@ -32,6 +32,12 @@ type Line struct {
 	Text  string `json:"text"`
 }
 
+// OwnPrefix is printed before the text of a line of botnode's own.
+const OwnPrefix = "botnode: "
+
+// IsOwn reports whether a line is botnode's own, and not one that the program has printed.
+func (l *Line) IsOwn() bool { return l.Kind != "stdout" && l.Kind != "stderr" }
+
 // The values of Line.Kind that the store itself writes.
 const (
 	Dropped = "dropped"

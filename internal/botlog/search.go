@@ -23,7 +23,8 @@ type Query struct {
 	Bot string `json:"bot"`
 	// After leaves out the lines up to that time, in Unix nanoseconds.
 	After int64 `json:"after,omitempty"`
-	// Grep is a regular expression that a line's text has to match.
+	// Grep is a regular expression that a line's text has to match. The text of a line of botnode's own may also match
+	// with OwnPrefix before it.
 	Grep string `json:"grep,omitempty"`
 	// Last asks only for the times of that many of the newest lines.
 	Last int `json:"last,omitempty"`
@@ -116,7 +117,10 @@ func (se *search) matches(l *Line) bool {
 	if l.Event != 0 {
 		return false
 	}
-	return se.Grep == "" || se.pattern.MatchString(l.Text)
+	if se.Grep == "" || se.pattern.MatchString(l.Text) {
+		return true
+	}
+	return l.IsOwn() && se.pattern.MatchString(OwnPrefix+l.Text)
 }
 
 func (se *search) readTimes(ctx context.Context) {

@@ -89,6 +89,16 @@ func TestLinesAreEncryptedAndSurviveARestart(t *testing.T) {
 	}
 }
 
+func TestAPatternSeesThePrefixOfBotnodesOwnLines(t *testing.T) {
+	t.Parallel()
+	s := Open(optionsOf(new(recordfile.Memory)))
+	add(s, "started by the program")
+	s.Add(Line{Kind: "stderr", Text: "started badly"}, Line{Kind: "start", Text: "started"})
+	want(t, texts(t, s, Query{Grep: "botnode:"}), "started")
+	want(t, texts(t, s, Query{Grep: "^botnode: start"}), "started")
+	want(t, texts(t, s, Query{Grep: "^started$"}), "started")
+}
+
 func TestPagesHaveEachLineOnce(t *testing.T) {
 	t.Parallel()
 	o := optionsOf(new(recordfile.Memory))

@@ -182,7 +182,7 @@ func (l nodeLine) forAPI() api.LogLine {
 		AtMS: time.Unix(0, l.At).UnixMilli(), Node: l.node, Host: l.Host, Stream: l.Kind, PID: l.PID,
 		Release: l.Release, Part: l.Part, Text: l.Text,
 	}
-	if l.Kind != api.LogStdout && l.Kind != api.LogStderr {
+	if l.IsOwn() {
 		out.Stream = api.LogBotnode
 		out.Kind = l.Kind
 	}
