@@ -28,6 +28,10 @@ type Backups interface {
 type Archive interface {
 	// WriteBackup is Backups.SaveSnapshot with an occasion.
 	WriteBackup(w io.Writer, occasion string) error
+	// KeepBackup saves a backup in the node's --backup-dir.
+	KeepBackup(ctx context.Context, occasion string) (api.Backup, error)
+	// NoteDownload records that another computer has the backup with this file name.
+	NoteDownload(ctx context.Context, name string) error
 	// OlderBackupKeys returns the keys of the backups from before the last rotations.
 	OlderBackupKeys() []string
 }
@@ -51,7 +55,7 @@ type backupRoutes struct {
 // askedOccasions are the occasions that a client may name.
 var askedOccasions = []string{
 	api.OccasionManual, api.OccasionSetup, api.OccasionDeploy, api.OccasionRollback, api.OccasionVariables,
-	api.OccasionSettings, api.OccasionFiles, api.OccasionBeforeRestore,
+	api.OccasionSettings, api.OccasionFiles, api.OccasionBeforeRestore, api.OccasionRestore,
 }
 
 func checkOccasion(occasion string) error {
@@ -82,6 +86,26 @@ func (r backupRoutes) save(q *request) error {
 		return err
 	}
 	return r.archive.WriteBackup(w, occasion)
+}
+
+func (r backupRoutes) keep(q *request) error {
+	occasion := cmp.Or(q.URL.Query().Get("occasion"), api.OccasionManual)
+	if err := checkOccasion(occasion); err != nil {
+		return err
+	}
+	q.syncForBackup()
+	q.clearDeadlines()
+	saved, err := r.archive.KeepBackup(q.Context(), occasion)
+	q.extendDeadline()
+	if err != nil {
+		return err
+	}
+	return q.json(saved)
+}
+
+func (r backupRoutes) noteDownload(q *request) error {
+	q.catchUp()
+	return q.done(r.archive.NoteDownload(q.Context(), q.PathValue("name")))
 }
 
 func (r backupRoutes) list(q *request) error {

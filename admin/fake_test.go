@@ -318,6 +318,14 @@ func (f *fake) WriteBackup(_ io.Writer, occasion string) error {
 	return f.called("snapshot for " + occasion)
 }
 
+func (f *fake) KeepBackup(_ context.Context, occasion string) (api.Backup, error) {
+	return api.Backup{Name: "kept"}, f.called("keep for " + occasion)
+}
+
+func (f *fake) NoteDownload(_ context.Context, name string) error {
+	return f.called("downloaded " + name)
+}
+
 func (f *fake) ListBackups(context.Context) (api.BackupList, error) {
 	return api.BackupList{ClusterID: "c1"}, f.called("backups")
 }

@@ -79,7 +79,11 @@ func (q *request) erase(subject fsm.Subject) (uint64, error) {
 		q.commitEvents(ctx)
 	}
 	res, err := q.state.Change(ctx, func(s *fsm.State) (fsm.Command, error) {
-		return &fsm.Erase{N: s.LastErasure() + 1, Subject: subject}, nil
+		cmd := &fsm.Erase{N: s.LastErasure() + 1, Subject: subject}
+		if s.Rules >= fsm.RulesBackupFacts {
+			cmd.At = time.Now().UnixMilli()
+		}
+		return cmd, nil
 	})
 	return res.Version, err
 }

@@ -102,6 +102,7 @@ func describeRelease(r *fsm.Release, trusted bool) api.Release {
 		Number: r.Number, ID: r.ID, State: r.State.String(), Why: r.Why, Commit: r.Commit, By: r.By, CreatedMS: r.At,
 		Files: r.Set.Files(), SizeBytes: r.Set.Size(), HasInstall: r.Install != "", HasBuild: r.Build != "",
 		Crashes: r.Crashes, Migration: migrationState(r.Migration), MigrationNode: r.Migration.Node,
+		WasRolledBack: r.WasRolledBack,
 	}
 	if trusted && len(r.Command) > 0 {
 		out.Command = &r.Command

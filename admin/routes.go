@@ -75,6 +75,8 @@ func (s *Server) routes() []route {
 		{"GET /snapshot", fsm.AdminAll, backups.save},
 		{"GET /backups", fsm.AdminAll, backups.list},
 		{"GET /backups/{name}", fsm.AdminAll, backups.get},
+		{"POST /backups", fsm.AdminAll, backups.keep},
+		{"POST /backups/{name}/downloaded", fsm.AdminAll, backups.noteDownload},
 		{"GET /debug/bundle", fsm.AdminAll, debug.bundle},
 		{"GET /debug/pprof/{profile}", fsm.AdminAll, getProfile},
 		{"GET /cache/stats", fsm.AdminRead, getCacheStats},

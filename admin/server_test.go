@@ -109,6 +109,9 @@ func TestRoutes(t *testing.T) {
 		{"GET /v1/snapshot?occasion=scheduled", "", 400, "invalid occasion", "sync"},
 		{"GET /v1/backups", "", 200, `"cluster_id":"c1"`, "backups"},
 		{"GET /v1/backups/x", "", 200, "", "copy x"},
+		{"POST /v1/backups", "", 200, `"name":"kept"`, "keep for manual"},
+		{"POST /v1/backups?occasion=x", "", 400, "invalid occasion", ""},
+		{"POST /v1/backups/x/downloaded", "", 200, `"ok":true`, "downloaded x"},
 		{"GET /v1/why?user=1&since=1h", "", 404, "keep the event records", ""},
 		{"GET /v1/why?user=alice", "", 400, "invalid user id", ""},
 		{"GET /v1/why?user_id=1", "", 400, "valid parameters: user, guild", ""},
@@ -327,7 +330,7 @@ func TestRoutes(t *testing.T) {
 func TestEveryRouteIsAsked(t *testing.T) {
 	t.Parallel()
 	s := &Server{}
-	if n := len(s.routes()); n != 114 {
+	if n := len(s.routes()); n != 116 {
 		t.Errorf("%d routes: add the new one to TestRoutes, then here", n)
 	}
 }

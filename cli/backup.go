@@ -8,17 +8,13 @@ import (
 	"io"
 	"os"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/backupfile"
 	"github.com/botnode/botnode/internal/disk"
 	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/plural"
-	"github.com/botnode/botnode/node/backup"
 )
 
 // backupCommands save and restore the state of a cluster.
@@ -39,6 +35,7 @@ func (a backupCommands) command() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		a.noteDownload(ctx, c, h)
 		if *asJSON {
 			return a.printJSON(backupFile{Header: h, Format: backupfile.Format, SizeBytes: n})
 		}
@@ -81,83 +78,6 @@ func verifyChecksums(f io.ReadSeeker) (h backupfile.Header, err error) {
 
 // fileError reports a bad file as a usage error, since a retry won't help.
 func fileError(path string, err error) error { return &usageError{fmt.Errorf("%s: %w", path, err)} }
-
-// freshSessions says why a bot is silent for a while after a restore.
-const freshSessions = "the shards wait 7 s and then log in to Discord, " +
-	"which allows one login every 5 s per rate limit bucket. Run `botnode status --watch` to see the progress"
-
-func (a backupCommands) restore() *cobra.Command {
-	c := &cobra.Command{
-		Use: "restore NAME|FILE", Short: "Replace the whole cluster's state with a backup", Args: exactly("NAME|FILE"),
-		Long: "Replace the whole cluster's state with a backup of this or another cluster. " +
-			"The file is verified before anything changes. All changes since the backup, and all work in flight, " +
-			"are lost.\n\n" +
-			"All shards are reassigned to the nodes. They start new Discord sessions, unless --keep-sessions is set. " +
-			"The cluster keeps its ID and members. A restore requires quorum; if quorum is lost, " +
-			"see `botnode recover`.",
-		Example: "  botnode backup restore state.backup\n  botnode backup restore --yes state.backup",
-	}
-	keep := c.Flags().Bool("keep-sessions", false,
-		"resume the backup's gateway sessions, so that Discord replays the missed events that it still has; "+
-			"works only if the backup is at most a few minutes old")
-	hold := c.Flags().Bool("hold", false,
-		"keep the bots stopped after the restore, until you run botnode unhold; --hold=false starts them (default: "+
-			"hold if the backup is for another bot or Discord API address)")
-	yes := c.Flags().Bool("yes", false, "skip the confirmation prompt")
-	keyFile := c.Flags().String("key-file", "", keyFileUsage)
-	return a.remote(c, 0, func(ctx context.Context, client *api.Client, args []string) error {
-		f, err := a.backupSources(client, *keyFile).fetch(ctx, args[0])
-		if err != nil {
-			return err
-		}
-		defer f.close()
-		h := f.Header
-		st, err := client.Status(ctx, false)
-		if err != nil {
-			return err
-		}
-		if st.ClusterID == "" {
-			return errs.WithHint(errs.ErrNotInCluster, "create a cluster first with `botnode start --bootstrap`")
-		}
-		o := api.RestoreOptions{ClusterID: st.ClusterID, KeepSessions: *keep}
-		if c.Flags().Changed("hold") {
-			o.Hold = hold
-		}
-		if *hold && st.Rules < fsm.RulesHoldBots { // an older node would ignore the parameter
-			err := fmt.Errorf("%w: --hold needs a newer data format: rules version %d, but the cluster uses %d",
-				errs.ErrRefused, fsm.RulesHoldBots, st.Rules)
-			return errs.WithHint(err, "upgrade all nodes; if you used --hold-rules, run `botnode upgrade finalize`")
-		}
-		if f.unseal != nil && (*keyFile != "" || h.Cluster != st.ClusterID) {
-			if err := f.decrypt(); err != nil {
-				return err
-			}
-		}
-		body, err := f.rewound()
-		if err != nil {
-			return err
-		}
-		if !*yes {
-			a.header(h, f.size)
-			// An older node has no such route, so errors are ignored.
-			found, _ := client.FindOrigin(ctx, backup.OriginOf(h))
-			a.warnOfOrigin(h.Cluster, found.Addr,
-				"stop that cluster first, or restore with --hold to keep the bots stopped")
-			prompt := fmt.Sprintf("\nThis replaces the state of cluster %s (%s) with the backup above.",
-				st.ClusterID, plural.Of(len(st.Nodes), "node"))
-			if err := a.confirm(prompt, st.ClusterID); err != nil {
-				return err
-			}
-		}
-		begun := time.Now()
-		res, err := client.RestoreSnapshot(ctx, body, f.size, o)
-		if err != nil {
-			return err
-		}
-		a.printRestored(res, time.Since(begun))
-		return nil
-	})
-}
 
 // decryptToTemp decrypts a backup into a temporary file that disappears when it is closed. The backup is decrypted here
 // and not by the node, so that the key of another cluster is never sent to this cluster.

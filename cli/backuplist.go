@@ -77,6 +77,7 @@ var occasionTexts = map[string]string{
 	api.OccasionSettings:      "after a change of settings",
 	api.OccasionFiles:         "after a change of files",
 	api.OccasionBeforeRestore: "before a restore",
+	api.OccasionRestore:       "after a restore",
 }
 
 func occasionText(occasion string) string { return cmp.Or(occasionTexts[occasion], occasion) }
@@ -110,6 +111,7 @@ func (a backupCommands) get() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		a.noteDownload(ctx, client, f.Header)
 		a.printf("%s: %s, index %d\n", visible(path), bytesText(uint64(f.size)), f.Index)
 		return nil
 	})

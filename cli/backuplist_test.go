@@ -191,6 +191,7 @@ func TestBackupsOnThisComputer(t *testing.T) {
 		c.run("joe", "kv put k old", 0)
 		name := c.saveHere("joe", secrets, api.OccasionDeploy)
 		c.run("joe", "backup list", 0, name, "after a deploy", "this computer")
+		c.run("joe", "status", 0, "old, on a computer")
 		c.Term("joe")
 		c.run("joe", "backup list", 0, name, "can't list the backups of the cluster")
 		c.run("joe", "backup inspect "+name, 0, "the state matches")
@@ -230,6 +231,8 @@ func TestBackupsInS3(t *testing.T) {
 	if !slices.Equal(both.Places, []string{"node joe", "S3"}) {
 		t.Errorf("%+v", both)
 	}
+	wait.Until(t, "the status has the copy", func() bool { return c.Status().Backups.OffMachinesPlace == "s3" })
+	c.run("joe", "status", 0, "old, in S3")
 	c.start("mike")
 	c.run("mike", "join "+joe.Addr, 0)
 	c.run("mike", "backup list", 0, "can't list the backups of S3", "node joe has --backup-s3")

@@ -69,7 +69,7 @@ var botKeyTable = append([]botKey{
 		set: setSize(func(c *fsm.Config, n int64) { c.RetainBytes = n }), effect: effectImmediate},
 	{name: "retain_time", set: setRetainTime, effect: "within ten minutes",
 		usage: "how long events, dead letters and cached messages are kept at most: " +
-			"1d or more, off (no limit), or default (30d)"},
+			"1d or more, off (no limit), or default (30d, or 23d with --backup-daily)"},
 	{name: "catch_up_bytes", usage: "maximum total size of the events that each node queues for a worker; " +
 		"at least 64KiB. 0 means the default, 128MiB or five minutes of events, whichever is more",
 		set: setCatchUpBytes, effect: effectImmediate},

@@ -35,8 +35,9 @@ var badValues = map[string][]string{
 	"join": {"joe", "[joe:1, 'mike:x']", "joe:0", "127.0.0.1:7101"}, "bootstrap_expect": {"3", "-1", "three"}, "sync_nodes": {`"a b"`},
 	"handler_drain_timeout": {"soon", "-1s", "16m"},
 	"sync_timeout":          {"10", "-1s"}, "backup_every": {"1", "1ms"}, "backup_keep": {"-1", "1.5"},
-	"backup_s3": {"s3://bucket", "http://s3.example.org/bucket", "https://key:word@s3.example.org/bucket", "https://s3.example.org/bucket"},
-	"weight":    {"-1", "1_000_001", "x"}, "max_shards": {"-1", "1e9"}, "max_backlog": {"3", "-1", "1.5"},
+	"backup_daily": {"maybe", "true"},
+	"backup_s3":    {"s3://bucket", "http://s3.example.org/bucket", "https://key:word@s3.example.org/bucket", "https://s3.example.org/bucket"},
+	"weight":       {"-1", "1_000_001", "x"}, "max_shards": {"-1", "1e9"}, "max_backlog": {"3", "-1", "1.5"},
 	"builtin": {"pong"}, "log_store": {"boltdb", "WAL"}, "log_level": {"info.", "fatal"}, "log_format": {"text"}, "app": {"5", "[a]"},
 	"bots": {"5", "[a]", "{'': {}}", "{default: 5}", "{default: {zzzzzz: 1}}"},
 }

@@ -22,7 +22,8 @@ func (a viewCommands) doctor(discord *cobra.Command) *cobra.Command {
 		Use: "doctor [flags]", Short: "Check a node and its cluster, and suggest fixes", Args: exactly(),
 		Long: "Check that the node is reachable, is ready, and has the same version as this program. " +
 			"Compare the nodes' states. On every node, check the clock, disk space, " +
-			"fsync latency, TCP and UDP connectivity, replication lag and certificate. Exits with 1 if a check fails.",
+			"fsync latency, TCP and UDP connectivity, replication lag and certificate. " +
+			"Say how old the newest backups are. Exits with 1 if a check fails.",
 	}
 	c.AddCommand(discord)
 	asJSON := c.Flags().Bool("json", false, "print JSON")
@@ -135,6 +136,9 @@ func (d *doctor) examine(ctx context.Context, client *api.Client) error {
 		if w := b.Worker; w != nil && w.State == api.WorkerStopped {
 			d.ok("worker", "the worker of bot %s is stopped; %s", b.Name, hintResume)
 		}
+	}
+	if st.Backups != nil {
+		d.backups(st.Backups)
 	}
 	d.versions(&st)
 	d.digests(ctx, &st)

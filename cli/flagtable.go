@@ -152,6 +152,9 @@ var backupFlags = []flagDef{
 		usage: "interval between backups"},
 	{scope: scopeStart, name: "backup-keep", value: "N", def: 48,
 		usage: "number of this cluster's backups to keep in --backup-dir; 0 keeps all"},
+	{scope: scopeStart, name: "backup-daily", def: false,
+		usage: "also keep the last backup of each of the past seven days; set it on every node. " +
+			"The default of retain_time is then 23d, so that no backup has an event that is over 30 days old"},
 	{scope: scopeStart, name: "backup-s3", value: "URL", def: "",
 		usage: "copy each new backup in --backup-dir to S3-compatible storage at https://HOST/BUCKET/PREFIX; " +
 			"credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or from the profile AWS_PROFILE in " +

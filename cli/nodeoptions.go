@@ -46,8 +46,12 @@ func (a *starter) nodeOptions(fs *pflag.FlagSet) (node.Options, error) {
 		return o, usagef("--sync-timeout: invalid duration %q: must be 0s or more", text(fs, "sync-timeout"))
 	}
 	o.Backup = backup.Schedule{Dir: text(fs, "backup-dir"), Keep: count(fs, "backup-keep")}
+	o.Backup.Daily = boolFlag(fs, "backup-daily")
 	if o.Backup.Every, err = time.ParseDuration(text(fs, "backup-every")); err != nil || o.Backup.Every < time.Second {
 		return o, usagef("--backup-every: invalid duration %q: must be at least 1s", text(fs, "backup-every"))
+	}
+	if o.Backup.Daily && o.Backup.Dir == "" {
+		return o, usagef("--backup-daily needs --backup-dir")
 	}
 	if o.Backup.Keep < 0 {
 		return o, usagef("--backup-keep must not be negative; 0 keeps all backups")

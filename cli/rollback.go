@@ -43,7 +43,11 @@ func (a deployCommands) rollback() *cobra.Command {
 		}
 		r.warnOfMigratedFiles(r.number)
 		r.tellOfEarlierCommand()
-		return r.follow(ctx, 0)
+		result, err := r.follow(ctx, 0)
+		if err == nil {
+			a.backUpProject(ctx, &n.client, n.printer, api.OccasionRollback) // or a restore would undo the rollback
+		}
+		return result, err
 	})
 }
 

@@ -134,6 +134,9 @@ func clusterText(s style, st *api.Status) string {
 	if st.StateHash.AppliedIndex > 0 {
 		fmt.Fprintf(&b, "  state agreed on by a majority at Raft log index %d\n", st.StateHash.AppliedIndex)
 	}
+	if st.Backups != nil {
+		fmt.Fprintf(&b, "  %s\n", backupsText(st.Backups))
+	}
 	if len(st.Nodes) > 0 {
 		fmt.Fprintf(&b, "\n%s\n%s", s.bold("nodes"), nodeTable(s, st).indent("  "))
 	}

@@ -168,6 +168,9 @@ func (s *State) Transplant(now *State) {
 	}
 	s.trust = now.trust
 	s.agreed = now.agreed
+	erasedAt := max(s.backups.ErasedAt, now.backups.ErasedAt)
+	s.backups = now.backups
+	s.backups.ErasedAt = erasedAt
 	s.raiseRules(now.Rules) // all nodes know these rules
 	s.trust.members = maps.Clone(now.trust.members)
 	s.trust.tokens = maps.Clone(now.trust.tokens)

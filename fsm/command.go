@@ -135,6 +135,9 @@ const (
 	KindErased       Kind = 101
 	KindExpireEvents Kind = 102
 
+	// The cluster's newest backups.
+	KindNoteBackup Kind = 104
+
 	// The list of a bot's errors.
 	KindReportErrors Kind = 106
 
@@ -245,6 +248,8 @@ var table = map[Kind]func() Command{
 	KindReportFileLimits: func() Command { return new(ReportFileLimits) },
 
 	KindSetAlertWebhook: func() Command { return new(SetAlertWebhook) },
+
+	KindNoteBackup: func() Command { return new(NoteBackup) },
 
 	KindReportDisk: func() Command { return new(ReportDisk) },
 

@@ -47,6 +47,7 @@ type erasures struct {
 type Erase struct {
 	N uint64
 	Subject
+	At int64 // Unix milliseconds; it has to be 0 before RulesBackupFacts
 }
 
 // Kind implements Command.
@@ -55,16 +56,24 @@ func (*Erase) Kind() Kind { return KindErase }
 func (c *Erase) encode(w *writer) {
 	w.uint(c.N)
 	c.Subject.encode(w)
+	if c.At != 0 {
+		w.int(c.At)
+	}
 }
 
 func (c *Erase) decode(r *reader) {
 	c.N = r.uint()
 	c.Subject = decodeSubject(r)
+	if len(r.b) > 0 {
+		c.At = r.int()
+	}
 }
 
 func (c *Erase) apply(s *State) Result {
 	x := &s.erasures
 	switch {
+	case c.At != 0 && !s.hasRules(RulesBackupFacts):
+		return needsRules(RulesBackupFacts)
 	case (c.User == 0) == (c.Guild == 0):
 		return refused("specify either a user or a guild")
 	case c.N != x.last+1:
@@ -74,6 +83,7 @@ func (c *Erase) apply(s *State) Result {
 			"start that node, or remove it")
 	}
 	x.last = c.N
+	s.backups.ErasedAt = max(s.backups.ErasedAt, c.At)
 	x.list = append(x.list, Erasure{N: c.N, Subject: c.Subject})
 	for _, b := range s.bots {
 		b.scans = append(b.scans, scan{n: c.N, Subject: c.Subject})

@@ -39,6 +39,9 @@ const (
 
 	extensionReleaseAdditions uint64 = 30
 	extensionSavedFiles       uint64 = 31
+
+	extensionBackups    uint64 = 32
+	extensionRolledBack uint64 = 33
 )
 
 // extensions lists the state's extensions by number.
@@ -75,6 +78,8 @@ func (s *State) extensions() []extension {
 		{extensionPlainNames, s.anyPlainNames(), s.encodePlainNames, s.decodePlainNames},
 		{extensionReleaseAdditions, s.anyReleaseAdditions(), s.encodeReleaseAdditions, s.decodeReleaseAdditions},
 		{extensionSavedFiles, s.anySavedFiles(), s.encodeSavedFiles, s.decodeSavedFiles},
+		{extensionBackups, s.backups != BackupFacts{}, s.backups.encode, s.backups.decode},
+		{extensionRolledBack, s.anyRolledBack(), s.encodeRolledBack, s.decodeRolledBack},
 	}
 }
 

@@ -121,7 +121,7 @@ func (g *gen) rare(s *State) Command {
 		return &Erased{Node: rapid.SampledFrom([]string{"joe", ""}).Draw(g.t, "by"), N: g.near(s.Scanned())}
 	case 24:
 		subject := rapid.SampledFrom([]Subject{{User: 7}, {Guild: 40}, {}}).Draw(g.t, "subject")
-		return &Erase{N: g.near(s.LastErasure() + 1), Subject: subject}
+		return &Erase{N: g.near(s.LastErasure() + 1), Subject: subject, At: int64(g.n("at", 0, 1))}
 	case 23:
 		if b := s.bots[bot]; b != nil {
 			return &RemoveBot{Bot: bot, Rev: g.near(b.ConfigRev)}
@@ -583,6 +583,7 @@ func (g *gen) files(b *Bot, cp Copy) Command {
 		&SetPlainNames{b.Name, g.near(b.Env.Rev), []string{"B", "A"}[:g.n("plain", 0, 2)]},
 		&SetAlertWebhook{b.Name, g.near(b.AlertWebhook.Rev), "url"[:g.n("url", 0, 3)]},
 		&AgeSavedFiles{b.Name, g.near(b.Files.LastSaved), int64(g.requests) * SavedFilesMS / 8, true},
+		&NoteBackup{BackupMark{uint64(g.n("index", 0, 3)), 1, BackupPlace(g.n("place", 0, 2))}},
 		&StartExec{exec, g.n("alone", 0, 1) == 1},
 		&BeginMigration{exec},
 		&EndExec{exec, "failure"[:g.n("failure", 0, 1)]},

@@ -72,6 +72,8 @@ type Release struct {
 	State     ReleaseState
 	Why       string // where and how the release has failed
 	Crashes   uint64 // crashes during the release's trial
+	// WasRolledBack means that an operator has gone back to an older release since this one last served.
+	WasRolledBack bool
 	// unproven means that the release was replaced while it was on trial. If a rollback brings it back, the trial goes
 	// on, and the release with the number before is again the one to go back to.
 	unproven bool
@@ -264,6 +266,9 @@ func (c *Rollback) apply(s *State) Result {
 		case c.Release != 0 && rs.find(c.Release).Migration.IsDue():
 			return refused("the migration of that release hasn't succeeded, and a rollback runs none; " +
 				"deploy the code again, with or without --migrate")
+		}
+		if s.hasRules(RulesBackupFacts) {
+			rs.markRolledBack(c.Release)
 		}
 		b.deploy(s, c.Release, NoWait)
 		return Result{}

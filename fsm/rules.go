@@ -72,6 +72,7 @@ var rulesOf = map[Kind]uint64{
 	KindSetAlertWebhook: rulesSettings,
 
 	KindAgeSavedFiles: rulesSavedFiles,
+	KindNoteBackup:    RulesBackupFacts,
 
 	KindErase:        rulesErasure,
 	KindErased:       rulesErasure,
@@ -131,6 +132,10 @@ const RulesSharedWait = 10
 // RulesNewFileLinks are the first rules whose nodes all know that the working directory may have links to files that
 // the bot has created in a release.
 const RulesNewFileLinks = 10
+
+// RulesBackupFacts are the first rules under which the state knows its newest backups, the time of its last erasure,
+// and the releases that were rolled back.
+const RulesBackupFacts = 10
 
 // rulesSettings are the first rules under which a bot's settings override the nodes' flags for workers and alerts.
 const rulesSettings = 10

@@ -241,6 +241,7 @@ type State struct {
 	// agreed is the last digest that a StateHash command has committed.
 	agreed   HashPoint
 	erasures erasures
+	backups  BackupFacts
 
 	// clientsRev counts the changes that may have ended a client's session or moved it to another
 	// connection. It is local to this node: neither replicated nor saved.

@@ -9,6 +9,7 @@ import (
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/node/forget"
 	"github.com/botnode/botnode/node/keys"
 	"github.com/botnode/botnode/transport"
 	"github.com/botnode/botnode/trust"
@@ -109,3 +110,6 @@ func (n *Node) ConfiguredAddrs() (out []string) {
 	}
 	return out
 }
+
+// Eraser returns an eraser like the node's own.
+func (n *Node) Eraser() *forget.Eraser { return n.newEraser() }

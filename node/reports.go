@@ -8,6 +8,7 @@ import (
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/node/logs"
 	"github.com/botnode/botnode/node/peers"
 	"github.com/botnode/botnode/node/report"
@@ -93,6 +94,11 @@ func (n *Node) DebugBundle(ctx context.Context, w io.Writer, profile time.Durati
 // start it.
 func (n *Node) ReportCommand(bot string, check status.CommandCheck) {
 	n.report.ReportCommand(bot, check)
+}
+
+// NoteBackupInS3 has the status say that the bucket has the backup with this file name.
+func (n *Node) NoteBackupInS3(ctx context.Context, name string) {
+	n.backups.NoteIfPossible(ctx, name, fsm.BackupInS3)
 }
 
 // Tell shows a problem of a bot's program in every node's status, replacing an earlier one with the

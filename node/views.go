@@ -143,3 +143,11 @@ type shardsView struct {
 }
 
 var _ shardops.Node = shardsView{}
+
+// BackupNames implements backup.Node.
+func (v backupView) BackupNames(ctx context.Context) (names []string) {
+	for _, b := range v.n.catalog.OnNodes(ctx).Backups {
+		names = append(names, b.Name)
+	}
+	return names
+}

@@ -25,6 +25,7 @@ const (
 	OccasionSettings      = "settings"  // after a change of the bot's settings
 	OccasionFiles         = "files"     // after a change of the worker's files
 	OccasionBeforeRestore = "before_restore"
+	OccasionRestore       = "restore" // after a restore
 )
 
 // SaveSnapshotFor is SaveSnapshot for another occasion than OccasionManual.
@@ -65,6 +66,33 @@ func (c *Client) Backups(ctx context.Context) (out BackupList, err error) {
 // GetBackup writes one of the backups that Backups lists to w.
 func (c *Client) GetBackup(ctx context.Context, name string, w io.Writer) (int64, error) {
 	return c.download(ctx, call{method: http.MethodGet, path: "/v1/backups/" + url.PathEscape(name)}, w)
+}
+
+// KeepBackup has the node save a backup in its --backup-dir.
+func (c *Client) KeepBackup(ctx context.Context, occasion string) (out Backup, err error) {
+	q := url.Values{"occasion": {occasion}}
+	return out, c.do(ctx, call{method: http.MethodPost, path: "/v1/backups", query: q}, &out)
+}
+
+// NoteDownload tells the cluster that a computer which isn't one of its machines has the backup with this file name.
+func (c *Client) NoteDownload(ctx context.Context, name string) error {
+	return c.command(ctx, http.MethodPost, "/backups/"+url.PathEscape(name)+"/downloaded", nil)
+}
+
+// BackupStatus says when the cluster's newest backups were saved, in Unix milliseconds. 0 stands for none.
+type BackupStatus struct {
+	NewestMS int64 `json:"newest_ms"`
+	// OffMachinesMS is of the newest backup that was copied to S3 or downloaded to a computer. OffMachinesPlace is "s3"
+	// or "computer" then. The cluster doesn't know whether that copy still exists.
+	OffMachinesMS    int64  `json:"off_machines_ms"`
+	OffMachinesPlace string `json:"off_machines_place,omitempty"`
+	// Unrecorded is set before rules version 10. NewestMS is then only what the running nodes have saved.
+	Unrecorded bool `json:"unrecorded,omitempty"`
+}
+
+// Erasure is the last `botnode forget`. A backup from before it still has the data that was erased.
+type Erasure struct {
+	AtMS int64 `json:"at_ms"` // Unix milliseconds; 0 if it was before rules version 10
 }
 
 // RestoreOptions say how a backup is restored.

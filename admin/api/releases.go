@@ -128,6 +128,8 @@ type Release struct {
 	MigrationNode string `json:"migration_node,omitempty"`
 	// SavedFiles is the name of the files from just before the migration, as long as the cluster keeps them.
 	SavedFiles string `json:"saved_files,omitempty"`
+	// WasRolledBack means that an operator has gone back to an older release since this one last served.
+	WasRolledBack bool `json:"was_rolled_back,omitempty"`
 	// Crashes counts the crashes of a release that is on trial.
 	Crashes uint64 `json:"crashes,omitempty"`
 }

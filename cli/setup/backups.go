@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/backupfile"
@@ -23,6 +24,12 @@ import (
 
 // keptBackups is how many backups of a cluster stay on this computer.
 const keptBackups = 5
+
+// noteTimeout bounds NoteDownload.
+const noteTimeout = 5 * time.Second
+
+// dailyVariable is the setting with which the nodes keep a backup for each of the last days.
+const dailyVariable = "BOTNODE_BACKUP_DAILY"
 
 // The settings with which the nodes copy backups to S3.
 const (
@@ -69,10 +76,19 @@ func SaveBackup(
 	if err != nil {
 		return saved, err
 	}
+	NoteDownload(ctx, client, saved)
 	if occasion != api.OccasionBeforeRestore { // the oldest may be the one that is being restored
 		removeOldBackups(dir, saved.Cluster)
 	}
 	return saved, nil
+}
+
+// NoteDownload has the cluster's status say that this computer has a backup. If that fails, as without a quorum or at
+// a node of an earlier version, the status only shows an older one.
+func NoteDownload(ctx context.Context, client *api.Client, h backupfile.Header) {
+	ctx, cancel := context.WithTimeout(ctx, noteTimeout)
+	defer cancel()
+	_ = client.NoteDownload(ctx, h.FileName())
 }
 
 func removeOldBackups(dir, cluster string) {

@@ -108,6 +108,9 @@ func (f *facts) firstRecord() *record {
 // changed them. The project's copy is for the day on which no member is left.
 func (f *facts) settings() map[string]string {
 	settings := map[string]string{}
+	if len(f.members()) == 0 { // only for a new cluster, since a change would restart the nodes
+		settings[dailyVariable] = "true"
+	}
 	if first := f.firstRecord(); first != nil {
 		maps.Copy(settings, first.Settings)
 	} else {

@@ -331,3 +331,21 @@ func TestAnUpgradeHoldsTheRulesUntilItIsFinalized(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyANewClusterGetsDailyBackups(t *testing.T) {
+	declined := world("", "a")
+	declined.known.NodeSettings = map[string]string{dailyVariable: "false"}
+	made := world("a", "a b")
+	made.at("a").record.Settings = world("", "a").settings()
+	for name, c := range map[string]struct {
+		facts *facts
+		want  string
+	}{
+		"a new cluster": {world("", "a"), "true"}, "its next run": {made, "true"},
+		"an earlier cluster": {world("a", "a b"), ""}, "a restore of one that has declined": {declined, "false"},
+	} {
+		if got := c.facts.settings()[dailyVariable]; got != c.want {
+			t.Errorf("%s: %q", name, got)
+		}
+	}
+}

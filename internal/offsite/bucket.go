@@ -72,8 +72,8 @@ func (b *Bucket) Download(ctx context.Context, name string, w io.Writer) error {
 
 // NewestFirst returns those of the names that are of a cluster's backups, the newest first.
 func NewestFirst(cluster string, names []string) (sorted []string) {
-	for _, b := range newest(backupfile.NamesOf(cluster), names) {
-		sorted = append(sorted, b.name)
+	for _, b := range backupfile.NamesOf(cluster).NewestFirst(names) {
+		sorted = append(sorted, b.Name)
 	}
 	return sorted
 }

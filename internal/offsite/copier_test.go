@@ -11,12 +11,15 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/internal/testkit/fakes3"
 )
 
 const (
@@ -182,5 +185,37 @@ func TestSourceOfCredentials(t *testing.T) {
 		if v, err := s.Read(context.Background()); err != nil || v.SecretAccessKey != "canary" {
 			t.Errorf("%s: %v", said, err)
 		}
+	}
+}
+
+func TestTheBucketKeepsDailyBackups(t *testing.T) {
+	t.Setenv("AWS_ACCESS_KEY_ID", "key")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
+	t.Setenv("AWS_REGION", "here")
+	bucket := new(fakes3.Bucket)
+	s := httptest.NewServer(bucket)
+	t.Cleanup(s.Close)
+	target, err := ParseTarget(s.URL + "/bucket")
+	if err != nil {
+		t.Fatal(err)
+	}
+	c := New(Options{
+		Target: target, Dir: t.TempDir(), Cluster: func() string { return "a" }, Keep: 2, Daily: true,
+		Stall: time.Minute, Copied: func() {}, Log: zap.NewNop(),
+	})
+	var want []string
+	for day := 10; day < 20; day++ {
+		for hour := 1; hour <= 2; hour++ {
+			name := fmt.Sprintf("botnode-a-%d%d-202001%dT0%d0000Z.backup", day, hour, day, hour)
+			if err := errors.Join(os.WriteFile(filepath.Join(c.o.Dir, name), []byte("x"), 0o600), c.attempt(t.Context())); err != nil {
+				t.Fatal(err)
+			}
+			if day == 19 || day >= 12 && hour == 2 {
+				want = append(want, name)
+			}
+		}
+	}
+	if got := bucket.Keys(); !slices.Equal(got, want) {
+		t.Errorf("the bucket has %q", got)
 	}
 }

@@ -27,12 +27,16 @@ type Options struct {
 	Cluster func() string
 	// Keep is how many of the cluster's backups to keep in the bucket; 0 keeps all.
 	Keep int
+	// Daily also keeps a backup for each of the last days: see backupfile.Retention.
+	Daily bool
 	// Retry is how long to wait after a failure.
 	Retry time.Duration
 	// Stall is how long an attempt may make no progress before it fails.
 	Stall time.Duration
 	// Tried is called with the result of each attempt, even if the attempt finds the bucket up to date.
 	Tried func(error)
+	// Holds is called with the newest backup of the folder, whenever the bucket has its state. May be nil.
+	Holds func(ctx context.Context, name string)
 	// Copied is called for each backup that has been uploaded.
 	Copied func()
 	Log    *zap.Logger
@@ -70,6 +74,9 @@ func (c *Copier) Run(ctx context.Context) {
 			return
 		}
 		c.o.Tried(err)
+		if c.last != "" && c.o.Holds != nil {
+			c.o.Holds(ctx, c.last)
+		}
 		if err != nil {
 			c.o.Log.Warn("failed to copy a backup to S3", zap.String("code", "backup_copy_failed"),
 				zap.Stringer("to", &c.o.Target), zap.Error(err))
@@ -119,8 +126,8 @@ func (c *Copier) copy(ctx context.Context, sent progress) error {
 	for _, e := range entries {
 		names = append(names, e.Name())
 	}
-	here := newest(scheme, names)
-	if len(here) == 0 || here[0].name == c.last {
+	here := scheme.NewestFirst(names)
+	if len(here) == 0 || here[0].Name == c.last {
 		return nil
 	}
 	client, err := c.o.Target.client(ctx)
@@ -131,8 +138,8 @@ func (c *Copier) copy(ctx context.Context, sent progress) error {
 	if err != nil {
 		return err
 	}
-	if len(there) == 0 || there[0].index < here[0].index {
-		name := here[0].name
+	if len(there) == 0 || there[0].Index < here[0].Index {
+		name := here[0].Name
 		// A bucket with Object Lock refuses an upload without a checksum. MD5 is the checksum that every storage
 		// supports.
 		o := minio.PutObjectOptions{ContentType: "application/octet-stream", SendContentMd5: true, Progress: sent}
@@ -144,7 +151,7 @@ func (c *Copier) copy(ctx context.Context, sent progress) error {
 		c.o.Log.Info("backup copied", zap.String("file", name), zap.Stringer("to", &c.o.Target))
 		there = slices.Insert(there, 0, here[0])
 	}
-	c.last = here[0].name
+	c.last = here[0].Name
 	if err := c.prune(ctx, client, there); err != nil && ctx.Err() == nil { // the copy is safe all the same
 		c.o.Log.Warn("failed to remove an old backup from S3", zap.String("code", "backup_prune_failed"),
 			zap.Stringer("from", &c.o.Target), zap.Error(err))
@@ -153,41 +160,19 @@ func (c *Copier) copy(ctx context.Context, sent progress) error {
 }
 
 // list returns the cluster's backups in the bucket, the newest first.
-func (c *Copier) list(ctx context.Context, client *minio.Client, scheme backupfile.Names) ([]backup, error) {
+func (c *Copier) list(ctx context.Context, client *minio.Client, scheme backupfile.Names) ([]backupfile.File, error) {
 	bucket := Bucket{target: c.o.Target, client: client}
 	names, err := bucket.Names(ctx, c.o.Cluster())
-	return newest(scheme, names), err
+	return scheme.NewestFirst(names), err
 }
 
-// prune removes all but the newest Keep backups. It never removes a file with another kind of name.
-func (c *Copier) prune(ctx context.Context, client *minio.Client, there []backup) error {
-	if c.o.Keep <= 0 || len(there) <= c.o.Keep {
-		return nil
-	}
-	for _, b := range there[c.o.Keep:] {
-		key := c.o.Target.key(b.name)
+// prune removes the backups that aren't kept. It never removes a file with another kind of name.
+func (c *Copier) prune(ctx context.Context, client *minio.Client, there []backupfile.File) error {
+	for _, b := range (backupfile.Retention{Keep: c.o.Keep, Daily: c.o.Daily}).Surplus(there) {
+		key := c.o.Target.key(b.Name)
 		if err := client.RemoveObject(ctx, c.o.Target.Bucket, key, minio.RemoveObjectOptions{}); err != nil {
-			return fmt.Errorf("remove %s: %w", b.name, err)
+			return fmt.Errorf("remove %s: %w", b.Name, err)
 		}
 	}
 	return nil
-}
-
-// backup is a backup's file name and the index in that name.
-type backup struct {
-	name  string
-	index uint64
-}
-
-// newest returns the backups among names, newest first. It sorts by index, which never decreases.
-func newest(scheme backupfile.Names, names []string) (out []backup) {
-	for _, name := range names {
-		if index, _, ok := scheme.Parse(name); ok {
-			out = append(out, backup{name, index})
-		}
-	}
-	slices.SortFunc(out, func(x, y backup) int {
-		return cmp.Or(cmp.Compare(y.index, x.index), cmp.Compare(y.name, x.name))
-	})
-	return out
 }

@@ -31,11 +31,11 @@ func TestParseTarget(t *testing.T) {
 }
 
 func TestNewest(t *testing.T) {
-	got := newest(backupfile.NamesOf("a"), []string{
+	got := backupfile.NamesOf("a").NewestFirst([]string{
 		"botnode-a-9-20260102T030405Z.backup", "botnode-a-10-20260101T030405Z.backup", "botnode-b-99-20260101T030405Z.backup", "notes.txt",
 		".botnode-a-joe-123.tmp", "botnode-a-99999999999999999999999-20260101T030405Z.backup",
 	})
-	if len(got) != 2 || got[0].index != 10 || got[1].index != 9 {
+	if len(got) != 2 || got[0].Index != 10 || got[1].Index != 9 {
 		t.Errorf("%v", got)
 	}
 }

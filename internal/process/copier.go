@@ -33,9 +33,10 @@ func (p *Process) openCopier() node.Metrics {
 	p.meter.CopiesBackups()
 	backups := p.o.Node.Backup
 	c := &copier{Copier: offsite.New(offsite.Options{
-		Target: *p.o.Offsite, Dir: backups.Dir, Keep: backups.Keep,
+		Target: *p.o.Offsite, Dir: backups.Dir, Keep: backups.Keep, Daily: backups.Daily,
 		Retry: min(time.Minute, backups.Every), Stall: copyStall, Log: p.o.Node.Logger,
 		Cluster: func() string { return p.node.ClusterID() },
+		Holds:   func(ctx context.Context, name string) { p.node.NoteBackupInS3(ctx, name) },
 		Copied:  func() { p.meter.BackupCopied(nil) },
 		Tried: func(err error) {
 			if err != nil {

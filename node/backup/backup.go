@@ -60,6 +60,8 @@ type Node interface {
 	Accounts() map[string]Account
 	// Addrs returns the cluster addresses of all nodes.
 	Addrs() []string
+	// BackupNames returns the file names of the cluster's backups on all nodes that answer.
+	BackupNames(ctx context.Context) []string
 	// ClusterAt returns the cluster id of the node at addr.
 	ClusterAt(ctx context.Context, addr string, useTLS bool) (string, error)
 }
@@ -115,6 +117,27 @@ func (k *Keeper) WriteBackup(w io.Writer, occasion string) error {
 	}
 	_, err := k.write(w, occasion)
 	return err
+}
+
+// KeepBackup implements admin.Archive. It removes no old backup, since one of them may be about to be restored.
+func (k *Keeper) KeepBackup(ctx context.Context, occasion string) (api.Backup, error) {
+	switch {
+	case k.o.ClusterID() == "":
+		return api.Backup{}, errs.ErrNotInCluster
+	case k.auto == nil:
+		return api.Backup{}, fmt.Errorf("%w: node %s has no --backup-dir", errs.ErrRefused, k.o.ID)
+	case k.o.State.BotsHeld() != "": // a trial restore may have production's folder in its settings
+		return api.Backup{}, fmt.Errorf("%w: nothing is saved in --backup-dir while the bots are held", errs.ErrRefused)
+	}
+	h, err := k.auto.save(occasion)
+	if err != nil {
+		return api.Backup{}, err
+	}
+	k.NoteIfPossible(ctx, h.FileName(), fsm.BackupOnNode)
+	return api.Backup{
+		Name: h.FileName(), CreatedMS: h.Created.UnixMilli(), SizeBytes: k.auto.sizeOf(h.FileName()), Index: h.Index,
+		Occasion: occasion, Places: []string{PlaceNode + k.o.ID},
+	}, nil
 }
 
 // OlderBackupKeys implements admin.Archive.

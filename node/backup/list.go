@@ -14,8 +14,11 @@ import (
 	"github.com/botnode/botnode/internal/offsite"
 )
 
-// PlaceS3 is the place of a backup that is in the bucket.
-const PlaceS3 = "S3"
+// The places of a backup. PlaceNode is followed by the node's id.
+const (
+	PlaceS3   = "S3"
+	PlaceNode = "node "
+)
 
 // headersAtOnce bounds the headers that are read from a bucket at the same time.
 const headersAtOnce = 8

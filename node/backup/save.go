@@ -1,7 +1,6 @@
 package backup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -14,6 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/backupfile"
 	"github.com/botnode/botnode/internal/durable"
 	"github.com/botnode/botnode/internal/offsite"
@@ -25,6 +25,8 @@ type Schedule struct {
 	Dir   string // "" for none
 	Every time.Duration
 	Keep  int // how many of the cluster's files stay in Dir; 0 for all
+	// Daily also keeps a backup for each of the last days. Keep and Daily then count the backups of all nodes.
+	Daily bool
 	// Bucket is where the files are copied to, or nil. A node only reads it: package process does the copying.
 	Bucket *offsite.Target
 }
@@ -33,6 +35,8 @@ type Schedule struct {
 type saver struct {
 	manager *Keeper
 	o       Schedule
+	pruned  time.Time  // when prune has last run; owned by run
+	writing sync.Mutex // held while this process has an unfinished file in the directory
 
 	mu     sync.Mutex // guards what follows
 	last   time.Time  // time of the cluster's newest file in the directory
@@ -56,26 +60,17 @@ func (a *saver) run(ctx context.Context) {
 	look := min(a.o.Every/10, time.Second)
 	next := time.Time{}
 	for pause.For(ctx, max(look, 10*time.Millisecond)) == nil {
-		_, leads := a.manager.o.Raft.Established()
-		if !leads || !a.manager.o.State.Member() || time.Now().Before(next) {
+		// Save nothing while the bots are held: a trial restore may have production's folder and bucket in its
+		// settings. Nor before the log's first entry is applied: that would be an empty backup, and put off the next.
+		if !a.manager.o.State.Member() || !a.manager.o.State.Released() || time.Now().Before(next) {
 			continue
 		}
-		if !a.manager.o.State.Released() {
-			// Save nothing while the bots are held: a trial restore may have production's folder and bucket in its
-			// settings. Nor before the log's first entry is applied: that would be an empty backup, and put off the
-			// next one.
+		if _, leads := a.manager.o.Raft.Established(); !leads {
+			a.pruneAsFollower(ctx)
 			continue
 		}
-		files, err := a.files()
-		if err == nil {
-			if len(files) > 0 && time.Since(files[0].at) < a.o.Every {
-				a.note(files[0], nil)
-				continue
-			}
-			err = a.save()
-		}
-		if err != nil {
-			a.note(file{}, err)
+		if err := a.saveIfDue(ctx); err != nil {
+			a.note(backupfile.File{}, err)
 			a.manager.o.Log.Warn("backup failed",
 				zap.String("code", "backup_failed"), zap.String("dir", a.o.Dir), zap.Error(err))
 			next = time.Now().Add(min(retry, a.o.Every))
@@ -83,72 +78,63 @@ func (a *saver) run(ctx context.Context) {
 	}
 }
 
-// file is a scheduled backup of this cluster.
-type file struct {
-	name  string
-	index uint64
-	at    time.Time // zero if the name has a time in the future
-	size  int64
-}
-
-// Skew is how far ahead another node's clock may be.
-const Skew = time.Minute
-
-// files lists the cluster's backups in the directory, newest first. It orders them by log index, which never goes back.
-// A clock may go back: ordered by time, a file saved while the clock was years ahead would stay the newest, and no
-// other would be made or kept. Only names in the backup format count, so no other file is ever removed.
-func (a *saver) files() ([]file, error) {
-	entries, err := os.ReadDir(a.o.Dir)
+func (a *saver) saveIfDue(ctx context.Context) error {
+	files, err := a.files()
 	if err != nil {
-		return nil, err
+		return err
 	}
-	names := backupfile.NamesOf(a.manager.o.ClusterID())
-	var files []file
-	for _, e := range entries {
-		index, at, ok := names.Parse(e.Name())
-		if !ok || !e.Type().IsRegular() {
-			continue
-		}
-		if time.Until(at) > Skew {
-			at = time.Time{}
-		}
-		f := file{name: e.Name(), index: index, at: at}
-		if info, err := e.Info(); err == nil {
-			f.size = info.Size()
-		}
-		files = append(files, f)
+	if len(files) > 0 && time.Since(files[0].TrustedTime()) < a.o.Every {
+		a.note(files[0], nil)
+		a.manager.NoteIfPossible(ctx, files[0].Name, fsm.BackupOnNode)
+		return nil
 	}
-	slices.SortFunc(files, func(x, y file) int { return cmp.Or(cmp.Compare(y.index, x.index), y.at.Compare(x.at)) })
-	return files, nil
-}
-
-// save writes a backup to a temporary file and renames it, so that a backup's name never refers to a
-// partial file. Then it prunes old backups.
-func (a *saver) save() error {
 	if err := a.removePartial(); err != nil {
 		return err
 	}
-	var f file
-	err := durable.Create(a.o.Dir, a.tempPrefix()+"*.tmp", func(to *os.File) (string, error) {
-		h, err := a.manager.write(to, api.OccasionScheduled)
-		if err != nil {
-			return "", err
-		}
-		f.index = h.Index
-		f.at = h.Created
-		f.name = h.FileName()
-		if info, bad := to.Stat(); bad == nil {
-			f.size = info.Size()
-		}
-		return f.name, nil
-	})
+	h, err := a.save(api.OccasionScheduled)
 	if err != nil {
 		return err
 	}
-	a.note(f, nil)
-	a.manager.o.Log.Info("backup saved",
-		zap.String("file", f.name), zap.Int64("bytes", f.size), zap.Uint64("index", f.index))
-	return a.prune()
+	a.note(backupfile.File{Name: h.FileName(), Index: h.Index, At: h.Created}, nil)
+	a.manager.NoteIfPossible(ctx, h.FileName(), fsm.BackupOnNode)
+	return a.prune(ctx)
+}
+
+// files lists the cluster's backups in the directory, newest first. Only names in the backup format count, so no other
+// file is ever removed.
+func (a *saver) files() ([]backupfile.File, error) {
+	entries, err := os.ReadDir(a.o.Dir)
+	var names []string
+	for _, e := range entries {
+		if e.Type().IsRegular() {
+			names = append(names, e.Name())
+		}
+	}
+	return backupfile.NamesOf(a.manager.o.ClusterID()).NewestFirst(names), err
+}
+
+// save writes a backup to a temporary file and renames it, so that a backup's name never refers to a partial file.
+func (a *saver) save(occasion string) (h backupfile.Header, err error) {
+	a.writing.Lock()
+	defer a.writing.Unlock()
+	err = durable.Create(a.o.Dir, a.tempPrefix()+"*.tmp", func(to *os.File) (string, error) {
+		h, err = a.manager.write(to, occasion)
+		return h.FileName(), err
+	})
+	if err == nil {
+		a.manager.o.Log.Info("backup saved", zap.String("file", h.FileName()),
+			zap.Int64("bytes", a.sizeOf(h.FileName())), zap.Uint64("index", h.Index))
+	}
+	return h, err
+}
+
+// sizeOf returns the size of a file in the directory, or 0 if that is gone.
+func (a *saver) sizeOf(name string) int64 {
+	info, err := os.Stat(filepath.Join(a.o.Dir, name))
+	if err != nil {
+		return 0
+	}
+	return info.Size()
 }
 
 // tempPrefix returns the name prefix of this node's unfinished files. The directory may be shared, even
@@ -159,6 +145,8 @@ func (a *saver) tempPrefix() string {
 
 // removePartial removes the unfinished files of this node's earlier processes. Each is as large as a backup.
 func (a *saver) removePartial() error {
+	a.writing.Lock()
+	defer a.writing.Unlock()
 	entries, err := os.ReadDir(a.o.Dir)
 	if err != nil {
 		return err
@@ -173,17 +161,39 @@ func (a *saver) removePartial() error {
 	return errors.Join(errs...)
 }
 
-func (a *saver) prune() error {
-	if a.o.Keep <= 0 {
-		return nil
+// pruneAsFollower removes, with Daily, what this node has saved while it led, once newer backups replace it. Otherwise
+// those backups would stay until the node leads again, and could be of any age.
+func (a *saver) pruneAsFollower(ctx context.Context) {
+	if !a.o.Daily || time.Since(a.pruned) < a.o.Every {
+		return
 	}
-	files, err := a.files()
-	if err != nil || len(files) <= a.o.Keep {
+	if err := a.prune(ctx); err != nil {
+		a.manager.o.Log.Warn("failed to remove an old backup",
+			zap.String("code", "backup_prune_failed"), zap.String("dir", a.o.Dir), zap.Error(err))
+	}
+}
+
+// prune removes this node's backups that aren't kept. If another node doesn't answer, more of them stay.
+func (a *saver) prune(ctx context.Context) error {
+	a.pruned = time.Now()
+	own, err := a.files()
+	if err != nil || len(own) == 0 {
 		return err
 	}
+	all := own
+	if a.o.Daily {
+		names := a.manager.o.Node.BackupNames(ctx)
+		for _, f := range own {
+			names = append(names, f.Name)
+		}
+		all = backupfile.NamesOf(a.manager.o.ClusterID()).NewestFirst(names)
+	}
 	var errs []error
-	for _, f := range files[a.o.Keep:] {
-		if err := os.Remove(filepath.Join(a.o.Dir, f.name)); err != nil && !errors.Is(err, os.ErrNotExist) {
+	for _, f := range (backupfile.Retention{Keep: a.o.Keep, Daily: a.o.Daily}).Surplus(all) {
+		if !slices.Contains(own, f) {
+			continue
+		}
+		if err := os.Remove(filepath.Join(a.o.Dir, f.Name)); err != nil && !errors.Is(err, os.ErrNotExist) {
 			errs = append(errs, err)
 		}
 	}
@@ -191,15 +201,16 @@ func (a *saver) prune() error {
 }
 
 // note records the result of the last check or attempt.
-func (a *saver) note(f file, err error) {
+func (a *saver) note(f backupfile.File, err error) {
+	size := a.sizeOf(f.Name)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.failed = ""
 	if err != nil {
 		a.failed = err.Error()
 	} else {
-		a.last = f.at
-		a.size = f.size
+		a.last = f.At
+		a.size = size
 	}
 	if a.manager.o.Saved != nil {
 		a.manager.o.Saved(a.last, a.size, err)

@@ -30,21 +30,21 @@ func TestBackupOfAClockThatWasAhead(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, f := range files {
-			indexes = append(indexes, f.index)
+			indexes = append(indexes, f.Index)
 		}
-		if age := time.Since(files[0].at); age < 29*time.Minute || age > time.Hour {
-			t.Errorf("the newest is of %v", files[0].at)
+		if age := time.Since(files[0].At); age < 29*time.Minute || age > time.Hour {
+			t.Errorf("the newest is of %v", files[0].At)
 		}
 		return indexes
 	}
 	if got := left(); !slices.Equal(got, []uint64{101, 100, 100, 90}) {
 		t.Errorf("newest first: %v", got)
 	}
-	if err := a.prune(); err != nil {
+	if err := a.prune(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	files, err := a.files()
-	if err != nil || len(files) != 2 || files[0].index != 101 || files[1].at.IsZero() {
+	if err != nil || len(files) != 2 || files[0].Index != 101 || files[1].TrustedTime().IsZero() {
 		t.Errorf("kept: %+v, %v", files, err)
 	}
 }

@@ -24,15 +24,20 @@ const (
 // expiryCheckEvery is the pause between two searches for what is due. It is below the shortest period, 48 minutes.
 const expiryCheckEvery = 10 * time.Minute
 
-// period returns a thirtieth of a bot's retain_time. bounded is false if the bot keeps its events for ever.
-func period(b *fsm.Bot) (p time.Duration, bounded bool) {
+// period returns a thirtieth of a bot's retain_time. bounded is false if the bot keeps its events for ever. The default
+// retain_time is shortened by inBackups, so that it also covers the time that an event then spends in backups.
+func period(b *fsm.Bot, inBackups time.Duration) (p time.Duration, bounded bool) {
 	ms, bounded := b.Config.RetainTime()
+	if b.Config.RetainMS == 0 {
+		ms -= inBackups.Milliseconds()
+	}
 	return time.Duration(ms/periods) * time.Millisecond, bounded
 }
 
-// KeptAtLeast returns the age below which none of a bot's events expires. bounded is false if none ever does.
+// KeptAtLeast returns the age below which none of a bot's events expires, if no Eraser.InBackups shortens it. bounded
+// is false if none ever does.
 func KeptAtLeast(b *fsm.Bot) (age time.Duration, bounded bool) {
-	p, bounded := period(b)
+	p, bounded := period(b, 0)
 	return expireAfter * p, bounded
 }
 
@@ -65,7 +70,7 @@ func (e *Eraser) expireBot(ctx context.Context, bot string, now time.Time) {
 	var p time.Duration
 	_, _ = e.State.Bot(bot, func(b *fsm.Bot) { // a bot that is gone holds nothing
 		var bounded bool
-		p, bounded = period(b)
+		p, bounded = period(b, e.InBackups)
 		if bounded && !b.Expiring() {
 			held = b.Holdings()
 		}

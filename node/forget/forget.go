@@ -25,12 +25,14 @@ type Log interface {
 }
 
 // Eraser erases a node's own data about a subject, which is a user or a guild, and the data that has expired. All
-// fields but Dir, Tail and StoodDown are required.
+// fields but Dir, InBackups, Tail and StoodDown are required.
 type Eraser struct {
 	ID    string
 	Dir   string // data directory, "" for memory
 	State *replica.Replica
 	Raft  Log
+	// InBackups is the time for which daily backups are kept, or 0 without them.
+	InBackups time.Duration
 	// Stories drops this node's stories of a subject.
 	Stories func(context.Context, fsm.Subject) error
 	// Errors drops the texts of the errors up to a time that this node has in memory.
@@ -83,7 +85,7 @@ func (e *Eraser) Follow(ctx context.Context) {
 func (e *Eraser) due(now time.Time) (due bool) {
 	e.State.View(func(s *fsm.State) {
 		due = s.Scanned() > s.ErasedBy(e.ID)
-		if every, bounded := purgeInterval(s); bounded {
+		if every, bounded := e.purgeInterval(s); bounded {
 			due = due || now.Sub(e.purged).Abs() >= every // the clock may have been set back
 		}
 	})
@@ -96,7 +98,7 @@ func (e *Eraser) erase(ctx context.Context) error {
 	var waiting []fsm.Erasure
 	var every time.Duration
 	e.State.View(func(s *fsm.State) {
-		every, _ = purgeInterval(s)
+		every, _ = e.purgeInterval(s)
 		done := s.ErasedBy(e.ID)
 		scanned := s.Scanned()
 		waiting = slices.DeleteFunc(s.Erasures(), func(x fsm.Erasure) bool { return x.N <= done || x.N > scanned })

@@ -18,12 +18,12 @@ import (
 const PurgedFile = "purged"
 
 // purgeInterval returns how often the log is to be purged: once in the shortest period of any bot.
-func purgeInterval(s *fsm.State) (every time.Duration, bounded bool) {
+func (e *Eraser) purgeInterval(s *fsm.State) (every time.Duration, bounded bool) {
 	if !s.Allows(fsm.KindExpireEvents) {
 		return 0, false
 	}
 	for _, name := range s.BotNames() {
-		p, ok := period(s.Bot(name))
+		p, ok := period(s.Bot(name), e.InBackups)
 		if !ok {
 			continue
 		}

@@ -33,8 +33,6 @@ const (
 	// nodesTimeout and bucketTimeout bound the two steps of a listing.
 	nodesTimeout  = 3 * time.Second
 	bucketTimeout = 10 * time.Second
-	// nodePlace begins the place of a backup that is in a node's --backup-dir. The node's id follows.
-	nodePlace = "node "
 )
 
 // Catalog finds the cluster's backups in the --backup-dir of all nodes, and in this node's bucket.
@@ -87,9 +85,9 @@ func (c *Catalog) OnNodes(ctx context.Context) api.BackupList {
 		var missing api.UnlistedPlace
 		switch {
 		case peers.UnknownKind(r.Err):
-			missing = api.UnlistedPlace{Place: nodePlace + r.Node, Why: "it runs an earlier version of botnode"}
+			missing = api.UnlistedPlace{Place: backup.PlaceNode + r.Node, Why: "it runs an earlier version of botnode"}
 		case r.Err != nil:
-			missing = api.UnlistedPlace{Place: nodePlace + r.Node, Why: r.Err.Error()}
+			missing = api.UnlistedPlace{Place: backup.PlaceNode + r.Node, Why: r.Err.Error()}
 		case r.Bucket != "" && r.Bucket != c.bucket():
 			why := fmt.Sprintf("node %s has --backup-s3 %s, but the node that was asked hasn't", r.Node, r.Bucket)
 			missing = api.UnlistedPlace{Place: backup.PlaceS3, Why: why}
@@ -113,7 +111,7 @@ func (c *Catalog) bucket() string {
 func (c *Catalog) answerList(context.Context, peers.Request) (a peers.Answer, err error) {
 	a.Bucket = c.bucket()
 	if cluster := c.ClusterID(); cluster != "" && c.Schedule.Dir != "" {
-		a.Backups, err = backup.ListDir(c.Schedule.Dir, cluster, nodePlace+c.ID)
+		a.Backups, err = backup.ListDir(c.Schedule.Dir, cluster, backup.PlaceNode+c.ID)
 	}
 	return a, err
 }
@@ -167,10 +165,10 @@ func (c *Catalog) CopyBackup(ctx context.Context, name string, w io.Writer) erro
 			errs.ErrNotReady, name, list.Unlisted[0].Place, list.Unlisted[0].Why)
 	case found == nil:
 		return fmt.Errorf("%w: there is no backup %s", errs.ErrNotFound, name)
-	case slices.Contains(found.Places, nodePlace+c.ID):
+	case slices.Contains(found.Places, backup.PlaceNode+c.ID):
 		return c.copyFromNode(ctx, c.ID, name, w)
 	case found.Places[0] != backup.PlaceS3:
-		return c.copyFromNode(ctx, strings.TrimPrefix(found.Places[0], nodePlace), name, w)
+		return c.copyFromNode(ctx, strings.TrimPrefix(found.Places[0], backup.PlaceNode), name, w)
 	}
 	bucket, err := c.Schedule.Bucket.Open(ctx)
 	if err != nil {

@@ -92,6 +92,10 @@ func (c *Cluster) statusFrom(reports map[string]status.Report) api.Status {
 		st.BotsHeld = s.BotsHeld
 		st.Rules = s.Rules
 		st.StateHash = stateHash(s.Agreed())
+		st.LastErasure = status.LastErasure(s)
+		if st.ClusterID != "" {
+			st.Backups = status.Backups(s, reports)
+		}
 		for _, name := range s.BotNames() {
 			bot, shards := status.Bot(s.Bot(name), reports, s)
 			bot.Backlog = status.Backlog(s.Bot(name), c.Manager.BacklogBound(s), shards)

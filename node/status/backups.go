@@ -4,8 +4,38 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/node/backup"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/backupfile"
 )
+
+// Backups returns the times of the newest backups. The nodes' reports are for the rules under which the state has none.
+func Backups(s *fsm.State, reports map[string]Report) *api.BackupStatus {
+	facts := s.BackupFacts()
+	out := &api.BackupStatus{
+		NewestMS: facts.Newest.At, OffMachinesMS: facts.OffMachines.At, Unrecorded: !s.Allows(fsm.KindNoteBackup),
+	}
+	switch facts.OffMachines.Place {
+	case fsm.BackupInS3:
+		out.OffMachinesPlace = "s3"
+	case fsm.BackupOnComputer:
+		out.OffMachinesPlace = "computer"
+	case fsm.BackupOnNode: // there is none
+	}
+	for _, r := range reports {
+		if facts.Newest.At == 0 && r.Backup != nil {
+			out.NewestMS = max(out.NewestMS, r.Backup.LastMS)
+		}
+	}
+	return out
+}
+
+// LastErasure returns the cluster's last erasure, or nil.
+func LastErasure(s *fsm.State) *api.Erasure {
+	if at := s.BackupFacts().ErasedAt; at != 0 || s.LastErasure() != 0 {
+		return &api.Erasure{AtMS: at}
+	}
+	return nil
+}
 
 // overdueBackup says why the cluster's backups are overdue, or "" if they aren't or no node has a
 // schedule. The newest backup of any node counts.
@@ -13,7 +43,7 @@ func overdueBackup(reports map[string]Report, leader *api.LeaderID, now time.Tim
 	var newest, every, since int64
 	for _, r := range reports {
 		if b := r.Backup; b != nil {
-			if b.LastMS <= now.Add(backup.Skew).UnixMilli() { // a later time comes from a clock that was ahead
+			if b.LastMS <= now.Add(backupfile.Skew).UnixMilli() { // a later time comes from a clock that was ahead
 				newest = max(newest, b.LastMS)
 			}
 			every = max(every, b.EveryMS)

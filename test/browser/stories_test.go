@@ -55,6 +55,11 @@ func TestFromANameToItsCause(t *testing.T) {
 	b.says(`title`, "staging")
 	b.says(`.cluster`, "staging")
 	b.see(`[data-backups=saved]`)
+	b.says(`[data-backups=saved]`, "Off the machines")
+	backup, err := c.Client("joe").KeepBackup(t.Context(), "manual")
+	c.Must(err)
+	c.Must(c.Client("joe").NoteDownload(t.Context(), backup.Name))
+	b.says(`[data-backups=saved]`, "ago, on a computer")
 	b.look("now")
 
 	c.say("!ping")

@@ -75,7 +75,10 @@ func TestTheEntryFileIsRenamed(t *testing.T) {
 		t.Error("a node was restarted for the bot's command")
 	}
 	s.counts()
-	s.run(0, "botnode rollback", "command goes back to `python3 main.py`")
+	s.run(0, "botnode rollback", "command goes back to `python3 main.py`", "saved a backup")
+	s.run(0, "botnode backup list; botnode status", "after a rollback", "after a deploy", "setup", "this computer",
+		"scheduled", "node a", "old, on a computer")
+	s.run(0, "grep BOTNODE_BACKUP_DAILY ~/.config/botnode/*/secrets.json", "true")
 	s.run(0, "botnode setup --yes; botnode releases", "the bot doesn't run `python3 app.py`", "release 2 serves")
 	s.counts()
 	s.run(4, "botnode setup --yes -- python3 typo.py", "can't open file 'typo.py'")
