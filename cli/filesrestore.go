@@ -225,6 +225,13 @@ func (r *filesRestore) show(ctx context.Context) {
 		}
 	}
 	r.warnOfMigrations(ctx)
+	reading, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	if status, err := r.node.client.Status(reading, false); err != nil {
+		r.warnf("can't tell whether `botnode forget` has been used since: %s\n", visible(err.Error()))
+	} else {
+		r.warnOfErasures(&status, r.from.at)
+	}
 }
 
 func sizeOrNone(size *int64) string {

@@ -68,12 +68,13 @@ func TestFilesRestoreAndItsUndo(t *testing.T) {
 		wrecked := []string{"data/.env", "KEY=new", "data/bot.db", "none", "data/bot.db-wal", "w", "data/same", "s"}
 		b.writes(wrecked...)
 		time.Sleep(5 * time.Second) // on the virtual clock
+		b.run("forget --user 1586140739522265089 --yes", 0)
 
 		b.run("files restore", 2, "botnode backup list")
 		b.run("files restore saved-9", 1, `saved files "saved-9"`, "botnode backup list")
 		b.run("files restore "+backup+" other", 1, "has no file of other", "files list --backup")
-		b.run("files restore "+backup, 2, `, [56] s ago`, `data/bot.db +4 B +8 B\n`, `data/bot.db-wal +1 B +no file\n`,
-			"data/.env gets its earlier secrets back", "--yes")
+		b.run("files restore "+backup, 2, `, \d+ s ago`, `data/bot.db +4 B +8 B\n`, `data/bot.db-wal +1 B +no file\n`,
+			"data/.env gets its earlier secrets back", "`botnode forget` has been used since", "--yes")
 		b.run("files restore --dry-run --json "+backup+" data/bot.db", 0, `"size_bytes_restored": null`)
 		b.hasFiles(wrecked...)
 
