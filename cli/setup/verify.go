@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,10 +10,17 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/pause"
 )
 
-// calmWait is how long verify waits for the problems of a cluster that has just changed to pass.
-const calmWait = 10 * time.Second
+const (
+	// calmWait is how long verify waits for the problems of a cluster that has just changed to pass.
+	calmWait = 10 * time.Second
+	// crashWatch is how long verify watches a bot that was restored, or that has crashed lately.
+	crashWatch = 10 * time.Second
+
+	hintStatus = "`botnode status` and `botnode logs` say why"
+)
 
 // verify waits for the bot and for its spare nodes, and shows what the cluster still complains of.
 func (r *run) verify(ctx context.Context, s step) error {
@@ -20,29 +28,28 @@ func (r *run) verify(ctx context.Context, s step) error {
 	if err := r.awaitSpares(ctx, s.via); err != nil {
 		return err
 	}
+	restored := r.found.backup != nil
 	var st api.Status
-	err := try(ctx, workerWait, func(ctx context.Context) (err error) {
-		if st, err = client.Status(ctx, false); err != nil {
-			return err
-		}
-		return notRunning(&st)
-	})
+	err := awaitBot(ctx, client, &st, restored)
 	if err == nil {
 		err = r.awaitSpares(ctx, s.via) // a node that had just joined may have begun its install only now
 	}
-	for _, p := range lastingProblems(ctx, client, &st) {
-		r.printf("note: %s\n  %s\n", p.Message, p.Hint)
+	if err == nil && (restored || workerIn(&st).RecentCrashes > 0) {
+		err = watchForCrash(ctx, client, workerIn(&st).Crashes)
 	}
-	if err != nil {
-		return errs.WithHint(err, "`botnode status` and `botnode logs` say why")
+	for _, p := range lastingProblems(ctx, client, &st) {
+		if !slices.Contains(refusals, p.Code) { // the error has those
+			r.printf("note: %s\n  %s\n", p.Message, p.Hint)
+		}
+	}
+	if err = cmp.Or(refusal(&st), err); err != nil {
+		return errs.WithHint(err, cmp.Or(errs.Hint(err), hintStatus))
 	}
 	if len(st.Nodes) > 1 {
 		r.noteBlockedUDP(ctx, client)
 	}
-	for _, b := range st.Bots {
-		if b.Worker != nil && b.Worker.Node != "" {
-			r.printf("the bot runs on %s\n", b.Worker.Node)
-		}
+	if node := workerIn(&st).Node; node != "" {
+		r.printf("the bot runs on %s\n", node)
 	}
 	return errors.Join(unfitSpares(&st), r.verifyCommand(ctx, client))
 }
@@ -77,14 +84,89 @@ func lastingProblems(ctx context.Context, client *api.Client, st *api.Status) (p
 	return problems
 }
 
-// notRunning returns an error unless the bot runs, or somebody has told it not to.
-func notRunning(st *api.Status) error {
-	unsettled := []string{api.WorkerStarting, api.WorkerReplacing, api.WorkerDown, api.WorkerWaiting}
-	isSettled := func(b api.Bot) bool { return b.Worker != nil && !slices.Contains(unsettled, b.Worker.State) }
-	if st.BotsHeld != "" || slices.ContainsFunc(st.Bots, isSettled) {
+// awaitBot reads the status into st until the bot runs. It gives up early if the bot goes on crashing, or is refused or
+// held for calmWait: a status may still show the refusal of a token that was just replaced.
+func awaitBot(ctx context.Context, client *api.Client, st *api.Status, restored bool) (failure error) {
+	hopeful := time.Now()
+	err := try(ctx, workerWait, func(ctx context.Context) error {
+		now, err := client.Status(ctx, false)
+		if err != nil {
+			return err
+		}
+		hasJustCrashed := len(st.Bots) > 0 && workerIn(&now).Crashes > workerIn(st).Crashes
+		*st = now
+		failure = notRunning(st, restored)
+		if refusal(st) == nil && st.BotsHeld == "" {
+			hopeful = time.Now()
+		}
+		isCrashLoop := func(p api.Problem) bool { return p.Code == "worker_crashing" }
+		if time.Since(hopeful) > calmWait || hasJustCrashed && slices.ContainsFunc(st.Problems, isCrashLoop) {
+			return nil
+		}
+		return failure
+	})
+	return cmp.Or(err, failure)
+}
+
+// notRunning returns an error unless the bot runs and Discord has let it in, or somebody has told it not to run. An
+// active worker alone shows nothing: the nodes log it in from their cache, also while Discord refuses them.
+func notRunning(st *api.Status, restored bool) error {
+	if err := refusal(st); err != nil {
+		return err
+	}
+	if st.BotsHeld != "" && restored { // nobody has asked for that
+		return errs.WithHint(fmt.Errorf("%w: the bot is held offline: %s", errs.ErrNotHealthy, st.BotsHeld),
+			"if the backup and the token are the right ones, `botnode unhold` starts it")
+	}
+	state := workerIn(st).State
+	if st.BotsHeld != "" || state == api.WorkerStopped {
 		return nil
 	}
-	return fmt.Errorf("%w: the bot doesn't run", errs.ErrNotHealthy)
+	if state != api.WorkerActive {
+		return fmt.Errorf("%w: the bot doesn't run", errs.ErrNotHealthy)
+	}
+	// The other shards of a large bot follow at the pace that Discord allows.
+	isConnected := func(b api.Bot) bool { return b.Manual || b.ShardsByState["ready"]+b.ShardsByState["manual"] > 0 }
+	if !slices.ContainsFunc(st.Bots, isConnected) {
+		return fmt.Errorf("%w: the bot isn't connected to Discord", errs.ErrNotHealthy)
+	}
+	return nil
+}
+
+// refusals are the codes of the problems which say that Discord refuses the bot's token, or some of its intents.
+var refusals = []string{"bot_refused", "intents_withheld"}
+
+// refusal returns an error with its cure if Discord refuses the bot.
+func refusal(st *api.Status) error {
+	for _, p := range st.Problems {
+		if slices.Contains(refusals, p.Code) {
+			return errs.WithHint(fmt.Errorf("%w: %s", errs.ErrNotHealthy, p.Message), p.Hint)
+		}
+	}
+	return nil
+}
+
+// watchForCrash returns an error if the bot crashes within crashWatch. before is the number of its crashes so far.
+func watchForCrash(ctx context.Context, client *api.Client, before uint64) (crash error) {
+	watching, cancel := context.WithTimeout(ctx, crashWatch)
+	defer cancel()
+	_ = pause.Poll(watching, pollEvery, func() bool { // the end of the time is the good outcome
+		if w, err := client.Worker().Status(watching); err == nil && w.Crashes > before {
+			crash = fmt.Errorf("%w: the bot has crashed: %s", errs.ErrNotHealthy, w.Why)
+		}
+		return crash != nil
+	})
+	return cmp.Or(ctx.Err(), crash)
+}
+
+// workerIn returns the worker of a status, or an empty one.
+func workerIn(st *api.Status) *api.Worker {
+	for _, b := range st.Bots {
+		if b.Worker != nil {
+			return b.Worker
+		}
+	}
+	return &api.Worker{}
 }
 
 // unfitSpares returns an error for each node that has failed to install the bot.

@@ -1,0 +1,37 @@
+package setup
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/errs"
+)
+
+func TestWhenTheBotCountsAsRunning(t *testing.T) {
+	for _, tt := range []struct {
+		name, worker, shard, problem, held string
+		restored                           bool
+		want                               string // a part of the error or its hint; "" for none
+	}{
+		{name: "connected", worker: api.WorkerActive, shard: "ready"},
+		{name: "only logged in from the cache", worker: api.WorkerActive, shard: "identifying", want: "isn't connected"},
+		{name: "a refused token", worker: api.WorkerActive, shard: "refused", problem: "bot_refused", want: "the cure"},
+		{name: "refused intents", worker: api.WorkerActive, shard: "ready", problem: "intents_withheld", want: "the cure"},
+		{name: "another problem", worker: api.WorkerActive, shard: "ready", problem: "disk_low"},
+		{name: "down", worker: api.WorkerDown, shard: "ready", want: "doesn't run"},
+		{name: "stopped by its owner", worker: api.WorkerStopped, shard: "identifying"},
+		{name: "held by its owner", worker: api.WorkerDown, held: "why"},
+		{name: "held by the restore", worker: api.WorkerDown, held: "why", restored: true, want: "botnode unhold"},
+	} {
+		st := &api.Status{
+			BotsHeld: tt.held, Problems: []api.Problem{{Code: tt.problem, Hint: "the cure"}},
+			Bots: []api.Bot{{Worker: &api.Worker{State: tt.worker}, ShardsByState: map[string]int{tt.shard: 1}}},
+		}
+		err := notRunning(st, tt.restored)
+		if (err == nil) != (tt.want == "") || !strings.Contains(fmt.Sprint(err, errs.Hint(err)), tt.want) {
+			t.Errorf("%s: the error is %v, want %q", tt.name, err, tt.want)
+		}
+	}
+}
