@@ -51,8 +51,11 @@ func (a *app) setupCommand() *cobra.Command {
 		"have the nodes copy their backups to `URL`, https://HOST/BUCKET/PREFIX, with this computer's keys for S3")
 	fs.StringArray("remove", nil, "take `HOST` out of the cluster; may be repeated")
 	fs.BoolVar(&o.Upgrade, "upgrade", false, "bring the hosts to this version of botnode, one at a time")
-	fs.BoolVar(&o.Restore, "restore", false, "restore the newest backup onto hosts that have no cluster")
+	fs.BoolVar(&o.Restore, "restore", false,
+		"restore the newest backup and the bot's newest files onto hosts that have no cluster")
 	fs.StringVar(&o.Backup, "backup", "", "with --restore, the `FILE` to restore instead")
+	fs.StringVar(&o.RestoreFiles, "restore-files", "",
+		"with --restore, take the bot's files from `HOST`, or with the word backup from that (default: the newest)")
 	fs.StringVar(&o.KeyFile, "key-file", "",
 		"with --restore, the `FILE` with the backup's key (default: the project's)")
 	fs.StringArray("addr", nil,
@@ -99,8 +102,8 @@ func readSetupFlags(o *setup.Options, cmd *cobra.Command, args []string) (err er
 	if fs.Changed("build") {
 		o.Build = new(text(fs, "build"))
 	}
-	if !o.Restore && o.Backup+o.KeyFile != "" {
-		return usagef("--backup and --key-file need --restore")
+	if !o.Restore && o.Backup+o.KeyFile+o.RestoreFiles != "" {
+		return usagef("--backup, --key-file and --restore-files need --restore")
 	}
 	if o.Addrs, err = readAddrs(repeated(fs, "addr")); err != nil {
 		return err
@@ -168,6 +171,7 @@ func (a *app) runSetup(ctx context.Context, o setup.Options, yes bool) (err erro
 	o.Env = a.env
 	o.Out = visibleWriter{a.out}
 	o.BotToken = a.localBotToken
+	o.Ago = func(t time.Time) string { return timeAgo(t.UnixMilli()) }
 	o.Decrypt = func(backup io.ReadSeeker, keyFile string) (io.ReadSeekCloser, error) {
 		plain, err := decryptToTemp(backup, keyFile)
 		if err != nil {

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/botnode/botnode/internal/backupfile"
 	"github.com/botnode/botnode/internal/project"
 	"github.com/botnode/botnode/internal/ssh"
 )
@@ -38,12 +37,7 @@ type facts struct {
 	// backup is the backup that --restore has found, and backupErr says why there is none.
 	backup    *backup
 	backupErr error
-}
-
-// backup describes a backup that can be restored.
-type backup struct {
-	backupfile.Header
-	where string
+	remains   remains
 }
 
 func (f *facts) machinesThat(are func(*machine) bool) []*machine {

@@ -54,9 +54,7 @@ func (r *run) look(ctx context.Context) (*facts, error) {
 	if f.bringsData() {
 		f.copies = r.findCopies(ctx, f)
 	}
-	if r.Restore && f.isEmpty() {
-		f.backup, f.backupErr = r.openBackup(ctx, f.settings())
-	}
+	r.lookAtRemains(ctx, f)
 	return f, ctx.Err()
 }
 

@@ -44,6 +44,8 @@ type step struct {
 	record *record
 	// binary is installed with the record. It is nil if the host keeps its binary.
 	binary *binarySource
+	// files is the host whose files a restore takes, or nil for those of the backup.
+	files *hostRemains
 }
 
 // problem is something that keeps a plan from being carried out.
@@ -51,6 +53,7 @@ type problem struct{ what, cure string }
 
 // plan is what a run does. It is carried out only if it has no problems.
 type plan struct {
+	seen     []string // the copies of the bot's data
 	steps    []step
 	notes    []string
 	problems []problem
@@ -89,6 +92,7 @@ func makePlan(f *facts) *plan {
 	p.checkFirstCluster()
 	p.planNodes()
 	p.planBot()
+	p.checkRemains()
 	p.checkOldBots()
 	p.steps = slices.Concat(p.binarySteps(), p.steps)
 	return &p.plan
@@ -159,14 +163,16 @@ func (p *planner) planStart() {
 		"again (docs/recovery.md)", "the cluster doesn't work: %v", p.clusterErr)
 }
 
+// hadCluster reports whether the bot has had another cluster than the one that the hosts have now, if any.
+func (p *planner) hadCluster() bool {
+	// An interrupted run may have made the hosts' cluster. If the project is older than that, the run was a restore.
+	isKnown := p.cluster != nil && p.known.Cluster == p.cluster.status.ClusterID
+	return !isKnown && (p.known.Cluster != "" || len(p.fileHosts) > 0)
+}
+
 // checkFirstCluster keeps the bot from getting a second cluster, and from beginning anew without its data.
 func (p *planner) checkFirstCluster() {
-	hadCluster := p.known.Cluster != "" || len(p.fileHosts) > 0
-	if p.cluster != nil {
-		// An interrupted run has made this cluster. If the project is older than that, the run was a restore.
-		hadCluster = hadCluster && p.known.Cluster != p.cluster.status.ClusterID
-	}
-	if !p.isEmpty() || !hadCluster {
+	if !p.isEmpty() || !p.hadCluster() {
 		return
 	}
 	if !p.request.Restore {
@@ -176,7 +182,7 @@ func (p *planner) checkFirstCluster() {
 		}
 		p.refuse(fmt.Sprintf("if it still runs, name its hosts too. If it is lost, add --restore. "+
 			"To begin anew without its data, stop it, and delete %s and %s", project.FileName, p.known.Dir),
-			"this bot already had a cluster, on %s, and none of these hosts has its data", strings.Join(former, ", "))
+			"this bot already had a cluster, on %s, and none of these hosts has its state", strings.Join(former, ", "))
 		return
 	}
 	for _, h := range p.fileHosts {

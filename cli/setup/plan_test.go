@@ -45,6 +45,8 @@ func world(members, wanted string) *facts {
 			f.at(name).wanted = strings.Contains(wanted, name)
 		}
 	}
+	f.request.Ago = ago
+	f.request.SizeAndAge = func(bytes int64, t time.Time) string { return fmt.Sprint(bytes, " B, ", ago(t)) }
 	if members == "" {
 		return f
 	}

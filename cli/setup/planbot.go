@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/errs"
@@ -61,23 +60,6 @@ func (p *planner) planToken() {
 	if !p.hasToken && !stored {
 		p.refuse(cureNoToken, "the bot's Discord token is neither in this folder nor in the environment")
 	}
-}
-
-func (p *planner) planRestore() {
-	if p.backup == nil {
-		p.refuse(cmp.Or(errs.Hint(p.backupErr), "--backup FILE and --key-file FILE name another backup and its key"),
-			"there is no backup to restore: %v", p.backupErr)
-		return
-	}
-	if p.own.isOlderThan(build{Version: p.backup.Version}) {
-		p.refuse("install that version or a newer one on this computer",
-			"the backup is of botnode %s, which is newer than this one, %s", p.backup.Version, p.own.Version)
-	}
-	saved := p.backup.Created.UTC().Format(time.DateTime) + " UTC"
-	p.add(step{action: restore}, "restore the backup of %s from %s", saved, p.backup.where)
-	p.note("the restore brings back the bot's code, its replicated files and its variables as of %s. It doesn't bring "+
-		"back what has happened since, the messages that were sent meanwhile, files that weren't replicated, "+
-		"the logs, or the old admin tokens: a CI needs a new one", saved)
 }
 
 // isRemembered reports whether the project's files and tokens are up to date.

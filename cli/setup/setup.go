@@ -45,6 +45,8 @@ type Options struct {
 	Restore bool
 	// Backup and KeyFile name the backup to restore and its key, if they aren't the project's own.
 	Backup, KeyFile string
+	// RestoreFiles says whose files a restore takes: FromBackup, a host, or "" for the newest.
+	RestoreFiles string
 
 	Version string // the program's version
 	Env     func(name string) (string, bool)
@@ -59,6 +61,8 @@ type Options struct {
 	BotToken func() (string, error)
 	// Deploy runs `botnode deploy` with flags, through a client that has the right to.
 	Deploy func(ctx context.Context, c *api.Client, flags []string) error
+	// Ago says for people how long ago something was.
+	Ago func(time.Time) string
 	// Decrypt verifies a backup, and returns it in clear.
 	Decrypt func(backup io.ReadSeeker, keyFile string) (io.ReadSeekCloser, error)
 }
@@ -70,8 +74,8 @@ type run struct {
 	secrets *project.Secrets
 	bot     *botFolder
 	token   string // the bot's Discord token, or ""
-	// backup is the backup to restore, in clear. It is nil until the look has found one.
-	backup   io.ReadSeekCloser
+	// backup is the backup to restore. It is nil until the look has found one.
+	backup   *backup
 	binaries *binaries
 	tunnels  map[ssh.Host]*tunnel.Tunnel
 	found    *facts
@@ -188,9 +192,7 @@ func (r *run) close() {
 	for _, t := range r.tunnels {
 		t.Close()
 	}
-	if r.backup != nil {
-		_ = r.backup.Close() // it is a temporary file
-	}
+	r.backup.close()
 }
 
 func (r *run) printf(format string, args ...any) { _, _ = fmt.Fprintf(r.Out, format, args...) }

@@ -3,6 +3,12 @@ package setup
 import "github.com/botnode/botnode/internal/project"
 
 func (r *run) printPlan(p *plan) {
+	if len(p.seen) > 0 {
+		r.printf("\nthe copies of the bot's data:\n")
+	}
+	for _, line := range p.seen {
+		r.printf("  %s\n", line)
+	}
 	if len(p.steps) > 0 {
 		r.printf("\nthe plan:\n")
 	}

@@ -185,7 +185,7 @@ func TestRestoreFromS3OntoAnotherMachine(t *testing.T) {
 	})
 	s.run(1, "botnode setup --yes root@b --restore", "the cluster has the node a")
 	s.Servers[0].PowerOff()
-	s.run(0, "botnode setup --yes root@b --restore", "from "+s3URL, "Make sure that it stays off")
+	s.run(0, "botnode setup --yes root@b --restore", "from "+s3URL, " in "+s3URL+": the newest has", "Make sure that it stays off")
 	s.counts()
 }
 

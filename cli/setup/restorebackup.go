@@ -1,0 +1,304 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/backupfile"
+	"github.com/botnode/botnode/internal/disk"
+	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/offsite"
+	"github.com/botnode/botnode/internal/ssh"
+	nodebackup "github.com/botnode/botnode/node/backup"
+)
+
+// This file finds the backup that a restore begins with.
+
+// storedBackup is a backup as a list of files shows it.
+type storedBackup struct {
+	name, where string
+	bytes       int64
+	// These are from the name.
+	cluster string
+	index   uint64
+	created time.Time
+	// The backup is on that host, or else in that bucket, or else on this computer.
+	on     *machine
+	bucket *offsite.Bucket
+}
+
+// backup is a backup that can be restored.
+type backup struct {
+	backupfile.Header
+	where string
+	bytes int64
+	// files and release are those of the worker. release is nil if nothing was deployed.
+	files   fsm.Files
+	release *fsm.Release
+	// rolledBackBy is the time of a newer backup in which release is rolled back, or zero.
+	rolledBackBy time.Time
+
+	state *fsm.State
+	clear io.ReadSeekCloser // the file, decrypted
+}
+
+// paths returns the paths that the backup replicates.
+func (b *backup) paths() []string { return fileset.Roots(b.files.Paths, b.files.Wanted) }
+
+func (b *backup) close() {
+	if b != nil {
+		_ = b.clear.Close() // it is a temporary file
+	}
+}
+
+// parseStored reads a file's name. ok is false if it isn't that of a backup.
+func parseStored(name string, bytes int64) (b storedBackup, ok bool) {
+	words := strings.Split(name, "-")
+	if len(words) < 4 {
+		return b, false
+	}
+	b = storedBackup{name: name, bytes: bytes, cluster: strings.Join(words[1:len(words)-2], "-")}
+	b.index, b.created, ok = backupfile.NamesOf(b.cluster).Parse(name)
+	return b, ok && path.Base(name) == name
+}
+
+// listBackups collects the backups of all places. After an earlier restore they are of several clusters. A bucket may
+// be shared with other bots, so only the project's cluster counts there.
+func (r *run) listBackups(ctx context.Context, f *facts) {
+	c := &f.remains
+	add := func(name string, bytes int64, where string, bucket *offsite.Bucket) {
+		if b, ok := parseStored(name, bytes); ok {
+			b.where = where
+			b.bucket = bucket
+			c.backups = append(c.backups, b)
+		}
+	}
+	entries, _ := os.ReadDir(r.secrets.BackupDir()) // a missing folder has no backups
+	for _, entry := range entries {
+		if info, err := entry.Info(); err == nil {
+			add(entry.Name(), info.Size(), r.secrets.BackupDir(), nil)
+		}
+	}
+	for _, h := range c.hosts {
+		c.backups = append(c.backups, h.backups...)
+	}
+	if url := f.settings()[s3Variable]; url != "" && r.secrets.Cluster != "" {
+		bucket, err := bucketOf(f.settings())
+		var sizes map[string]int64
+		if err == nil {
+			sizes, err = bucket.Sizes(ctx, r.secrets.Cluster)
+		}
+		if err != nil {
+			c.bucketErr = fmt.Errorf("can't list %s: %w", url, err)
+		}
+		for name, bytes := range sizes {
+			add(name, bytes, url, bucket)
+		}
+	}
+	// The empty cluster that an interrupted restore has left saves backups too.
+	c.backups = slices.DeleteFunc(c.backups, func(b storedBackup) bool {
+		return slices.ContainsFunc(f.members(), func(m *machine) bool { return m.cluster() == b.cluster })
+	})
+	sortNewestFirst(c.backups)
+}
+
+// sortNewestFirst orders the backups of one cluster by their index, since clocks may be wrong. Only the time can tell
+// which of two clusters is the later one.
+func sortNewestFirst(backups []storedBackup) {
+	last := map[string]int64{}
+	for _, b := range backups {
+		last[b.cluster] = max(last[b.cluster], b.created.Unix())
+	}
+	slices.SortStableFunc(backups, func(a, b storedBackup) int {
+		return cmp.Or(cmp.Compare(last[b.cluster], last[a.cluster]), cmp.Compare(a.cluster, b.cluster),
+			cmp.Compare(b.index, a.index), b.created.Compare(a.created))
+	})
+}
+
+// chooseBackup opens the file of --backup, or else the newest backup that is of use. So a backup that can't be restored
+// is found before any change.
+func (r *run) chooseBackup(ctx context.Context, f *facts) (b *backup, err error) {
+	r.backup.close() // that of an earlier look
+	defer func() { r.backup = b }()
+	c := &f.remains
+	if r.Backup == "" {
+		if c.bucketErr != nil { // an older backup from elsewhere would lose data
+			return nil, c.bucketErr
+		}
+		return r.openNewest(ctx, c, c.backups)
+	}
+	if b, err = r.openFile(r.Backup, r.Backup); err != nil {
+		return nil, fmt.Errorf("%s: %w", r.Backup, err)
+	}
+	newer := slices.DeleteFunc(slices.Clone(c.backups), func(s storedBackup) bool {
+		return s.created.Before(b.Created) && (s.cluster != b.Cluster || s.index <= b.Index)
+	})
+	if later, err := r.openNewest(ctx, c, newer); err == nil { // it is only read for a warning
+		defer later.close()
+		if b.release != nil && hasRolledBack(&workerOf(later.state).Releases, b.release) {
+			b.rolledBackBy = later.Created
+		}
+	}
+	return b, nil
+}
+
+// hasRolledBack reports whether the releases of a later state have gone back from a release.
+func hasRolledBack(later *fsm.Releases, release *fsm.Release) bool {
+	same, _ := later.Get(release.Number)
+	return same.ID == release.ID && (later.Current < release.Number || same.State >= fsm.ReleaseCancelled)
+}
+
+const hintKeyFile = "give the file with its key with --key-file"
+
+var (
+	errNoRelease = errors.New("it is from before the first deploy")
+	errInClear   = errors.New("it isn't encrypted, so it may be anybody's; --backup FILE takes it all the same")
+)
+
+// openNewest opens the first of some backups that is of use, and notes in c why the ones before it aren't. A failure
+// that may pass, such as that of a download, ends the search, since an older backup would lose data.
+func (r *run) openNewest(ctx context.Context, c *remains, backups []storedBackup) (*backup, error) {
+	none := errors.New("neither this computer nor the hosts have one that can be used")
+	foreign := map[string]bool{} // clusters to which no key fits
+	for _, s := range backups {
+		if foreign[s.cluster] {
+			continue
+		}
+		b, err := r.openStored(ctx, s)
+		if err == nil {
+			return b, nil
+		}
+		lasting := []error{
+			backupfile.ErrSealed, backupfile.ErrDamaged, backupfile.ErrNotBackup, fsm.ErrMalformed,
+			errNoRelease, errInClear,
+		}
+		if !slices.ContainsFunc(lasting, func(kind error) bool { return errors.Is(err, kind) }) {
+			return nil, fmt.Errorf("%s in %s: %w", s.name, s.where, err)
+		}
+		if errors.Is(err, backupfile.ErrSealed) {
+			foreign[s.cluster] = s.cluster != r.secrets.Cluster
+			none = errs.WithHint(none, hintKeyFile)
+			err = errors.New("there is no key for it; --key-file FILE names one")
+		}
+		c.unusable = append(c.unusable, fmt.Sprintf("%s in %s can't be used: %v", s.name, s.where, err))
+	}
+	return nil, none
+}
+
+func (r *run) openStored(ctx context.Context, s storedBackup) (b *backup, err error) {
+	if s.on == nil && s.bucket == nil {
+		b, err = r.openFile(filepath.Join(s.where, s.name), s.where)
+	} else {
+		b, err = r.download(ctx, s)
+	}
+	switch {
+	case err != nil:
+		return nil, err
+	case s.on != nil && b.Encryption == backupfile.None && b.Cluster != r.secrets.Cluster:
+		err = errInClear
+	case b.release == nil:
+		err = errNoRelease
+	default:
+		return b, nil
+	}
+	b.close()
+	return nil, err
+}
+
+func (r *run) download(ctx context.Context, s storedBackup) (*backup, error) {
+	file, err := disk.NewScratch("", "botnode-backup-*")
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = file.Close() }() // it is a temporary file
+	if s.bucket != nil {
+		err = s.bucket.Download(ctx, s.name, file)
+	} else {
+		err = ssh.Run(ctx, s.on.host, ssh.Script{
+			Text: `cat -- "$1"`, Args: []string{path.Join(backupDir, s.name)}, Root: true, Stdout: file,
+		})
+	}
+	if err != nil {
+		return nil, err
+	}
+	return r.open(file, s.where)
+}
+
+func (r *run) openFile(name, where string) (*backup, error) {
+	file, err := os.Open(name) //nolint:gosec // the user's own file
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = file.Close() }() // it was only read
+	return r.open(file, where)
+}
+
+// open verifies a backup, decrypts it, and reads its state.
+func (r *run) open(file io.ReadSeeker, where string) (b *backup, err error) {
+	b = &backup{where: where}
+	if b.Header, err = verified(file); err != nil {
+		return nil, err
+	}
+	if ownBuild(r.Version).isOlderThan(build{Version: b.Version}) {
+		err := fmt.Errorf("it is of botnode %s, which is newer than this one, %s", b.Version, r.Version)
+		return nil, errs.WithHint(err, "install that version or a newer one on this computer")
+	}
+	if b.bytes, err = file.Seek(0, io.SeekEnd); err != nil {
+		return nil, err
+	}
+	keyFile := cmp.Or(r.KeyFile, r.secrets.BackupKeyFile())
+	if r.KeyFile == "" && !isFile(keyFile) {
+		keyFile = "" // the backup may need none
+	}
+	if b.clear, err = r.Decrypt(file, keyFile); err != nil {
+		return nil, errs.WithHint(err, hintKeyFile)
+	}
+	if err := b.readState(); err != nil {
+		b.close()
+		return nil, err
+	}
+	return b, nil
+}
+
+func (b *backup) readState() error {
+	if _, err := b.clear.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	read, err := nodebackup.Read(b.clear, nil)
+	if err != nil {
+		return err
+	}
+	b.state = read.State
+	worker := workerOf(b.state)
+	b.files = worker.Files
+	// A deploy that was under way goes on after the restore, unless its migration has yet to run.
+	release, ok := worker.Releases.Get(worker.Releases.Next)
+	if !ok || release.Migration.IsDue() {
+		release, ok = worker.Releases.Get(worker.Releases.Current)
+	}
+	if ok {
+		b.release = &release
+	}
+	return nil
+}
+
+// workerOf returns the worker of a state that has files or releases, or else an empty one.
+func workerOf(s *fsm.State) *fsm.Worker {
+	for _, name := range s.BotNames() {
+		if w := &s.Bot(name).Worker; w.Files.Rev != 0 || w.Releases.Rev != 0 {
+			return w
+		}
+	}
+	return &fsm.Worker{}
+}
