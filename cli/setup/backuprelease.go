@@ -9,9 +9,16 @@ import (
 )
 
 // RestoredRelease returns the release that runs after a backup is restored, given the backup's releases. That is the
-// one which was being deployed, if there is one. ok is false if the code in the nodes' own folders runs.
+// one which was being deployed, unless its migration has yet to succeed: a restore cancels such a deploy. ok is false
+// if the code in the nodes' own folders runs.
 func RestoredRelease(saved *fsm.Releases) (r fsm.Release, ok bool) {
-	return saved.Get(cmp.Or(saved.Next, saved.Current))
+	if next, ok := saved.Get(saved.Next); ok && !next.Migration.IsDue() {
+		return next, true
+	}
+	if current, ok := saved.Get(saved.Current); !current.Migration.IsDue() {
+		return current, ok
+	}
+	return saved.Get(saved.Previous)
 }
 
 // RestoredReleaseText says which release a backup brings back, or returns "" if it has none. now are the releases of

@@ -282,12 +282,7 @@ func (b *backup) readState() error {
 	b.state = read.State
 	worker := workerOf(b.state)
 	b.files = worker.Files
-	// A deploy that was under way goes on after the restore, unless its migration has yet to run.
-	release, ok := worker.Releases.Get(worker.Releases.Next)
-	if !ok || release.Migration.IsDue() {
-		release, ok = worker.Releases.Get(worker.Releases.Current)
-	}
-	if ok {
+	if release, ok := RestoredRelease(&worker.Releases); ok {
 		b.release = &release
 	}
 	return nil
