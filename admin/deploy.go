@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/admin/deployphase"
 	"github.com/botnode/botnode/admin/filelist"
 	"github.com/botnode/botnode/admin/internal/wire"
 	"github.com/botnode/botnode/fsm"
@@ -100,6 +101,11 @@ func (r releaseRoutes) deploy(q *request) error {
 			for _, had = range b.Releases.List() {
 				if had.ID == cmd.ID {
 					return had.Number, nil
+				}
+			}
+			if !q.URL.Query().Has("migrate") {
+				if err := deployphase.CheckWithoutMigration(describeRelease(&had, false)); err != nil {
+					return 0, err
 				}
 			}
 			current, _ = b.Releases.Get(b.Releases.Current)

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/admin/deployphase"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/access"
 	"github.com/botnode/botnode/internal/errs"
@@ -104,7 +105,7 @@ func (a deployCommands) deploy() *cobra.Command {
 		"install the dependencies anew, even if no file has changed, to get the newest versions that the files allow")
 	fs.StringVar(&o.Migrate, "migrate", "",
 		"shell `COMMAND` to run once between the old process and the new one; if it fails, the old release and "+
-			"the replicated files come back. Only for this deploy")
+			"the replicated files come back. Only for this deploy; '' for none, although the last one hasn't succeeded")
 	fs.StringArrayVar(&from.Include, "include", nil, "`PATH` in DIR to send although it is ignored; may be repeated")
 	secrets := fs.Bool("secrets", false,
 		"send ignored files such as .env and config.json as replicated files, unless the cluster has them; "+
@@ -131,10 +132,10 @@ func (a deployCommands) deploy() *cobra.Command {
 		if err != nil {
 			return nil, err
 		}
-		if last := newestRelease(&r.list); last.State == api.ReleaseMigrationFailed && !fs.Changed("migrate") {
-			err := fmt.Errorf("%w: nothing was changed, because the migration of release %d has failed, "+
-				"and the code may need it", errs.ErrRefused, last.Number)
-			return nil, errs.WithHint(err, "give --migrate COMMAND again, or --migrate '' to deploy without one")
+		o.SkipMigration = fs.Changed("migrate") && o.Migrate == ""
+		// The node checks that too, but only after the secrets are sent, and an older node doesn't.
+		if err := deployphase.CheckWithoutMigration(newestRelease(&r.list)); err != nil && !fs.Changed("migrate") {
+			return nil, err
 		}
 		r.warnOfOverlap(r.before.Worker.OverlapUnsafe)
 		o.Install, o.Build = r.shellCommands(fs)

@@ -155,7 +155,7 @@ func processStepText(step *api.RestartStep) string {
 	case api.StepWaiting:
 		left := (time.Duration(step.LeftMS) * time.Millisecond).Round(time.Second)
 		return "waiting for a quiet moment, at most " + left.String() + ": " + string(visible(step.For)) +
-			" (to end the wait, deploy or restart with --now)"
+			" (`botnode restart --now` ends the wait)"
 	case api.StepDraining:
 		return "the old process finishes its events (see the setting worker_drain_timeout)"
 	case api.StepMigrating:

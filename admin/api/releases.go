@@ -180,6 +180,9 @@ type DeployOptions struct {
 	// Migrate is a shell command that runs once, between the old release's process and the new one's, or "". No later
 	// release inherits it.
 	Migrate string
+	// SkipMigration says that the release needs no migration. A deploy with neither Migrate nor SkipMigration is
+	// refused if the newest release has a migration that hasn't succeeded.
+	SkipMigration bool
 	// Keep are the paths of files that the new release takes from the current release, or nil. The pointer keeps
 	// DeployOptions comparable.
 	Keep *[]string
@@ -239,7 +242,7 @@ func (r ReleaseClient) Deploy(ctx context.Context, archive io.Reader, o DeployOp
 	if o.Reinstall {
 		q.Set("reinstall", "true")
 	}
-	if o.Migrate != "" {
+	if o.Migrate != "" || o.SkipMigration {
 		q.Set("migrate", o.Migrate)
 	}
 	if o.Keep != nil {

@@ -96,7 +96,7 @@ func deploy(code string) func(*run, fault) (string, func(), error) {
 func (n *node) deploy(ctx context.Context, code string, id uint64) (number uint64, err error) {
 	archive := archiveOf(codeFile, fmt.Sprint(code, " ", id))
 	defer func() { _ = archive.Close() }()
-	o := api.DeployOptions{ID: id}
+	o := api.DeployOptions{ID: id, SkipMigration: code != codeMigrates}
 	if code == codeMigrates {
 		o.Migrate = execOrder{ID: id, Takes: second, IsAlone: true}.String()
 	}
