@@ -52,7 +52,7 @@ func (r execRoutes) start(q *request) error {
 	ctx, cancel := q.command()
 	defer cancel()
 	for try := 1; ; try++ {
-		node, err := q.execNode(ctx, o.Stop)
+		node, err := q.execNode(ctx, &o)
 		if err != nil {
 			return err
 		}
@@ -66,7 +66,8 @@ func (r execRoutes) start(q *request) error {
 		// The arguments may contain a password, and so may a first word that is a whole line.
 		program := path.Base(o.Command[0][:strings.IndexAny(o.Command[0]+" ", " =")])
 		r.log.Info("command started by an operator", zap.String("program", program), zap.String("on", node),
-			zap.Bool("stop", o.Stop), zap.String("by", q.sender()))
+			zap.Bool("stop", o.Stop || o.Release != nil), zap.Uint64p("release", o.Release),
+			zap.String("by", q.sender()))
 		return q.json(e)
 	}
 }
@@ -84,27 +85,37 @@ func checkExec(o *api.ExecOptions) error {
 }
 
 // execNode returns the id of the node at which a command has to run now.
-func (q *request) execNode(ctx context.Context, stop bool) (id string, err error) {
+func (q *request) execNode(ctx context.Context, o *api.ExecOptions) (id string, err error) {
 	ref, _, err := q.currentWorker(ctx)
 	if err != nil {
 		return "", err
 	}
-	if err := q.needsRules(fsm.KindStartExec, "commands with `botnode exec`"); err != nil {
-		return "", err
+	err = q.needsRules(fsm.KindStartExec, "commands with `botnode exec`")
+	if err == nil && o.Release != nil { // an older node would run the command in the current release
+		err = q.needsRules(fsm.KindExecInRelease, "`botnode exec --release`")
 	}
-	mode := fsm.ExecBeside
-	if stop {
-		mode = fsm.ExecAlone
+	if err != nil {
+		return "", err
 	}
 	var refusal error
 	err = q.viewBot(ref.Bot, func(b *fsm.Bot) {
-		node, res := b.ExecNode(mode)
+		node, res := chooseExecNode(b, o)
 		id = node.ID
 		if refusal = acceptsDeploys(b); refusal == nil && res.Code != fsm.OK {
 			refusal = fmt.Errorf("%w: %s", errs.ErrRefused, res.Msg)
 		}
 	})
 	return id, errors.Join(err, refusal)
+}
+
+func chooseExecNode(b *fsm.Bot, o *api.ExecOptions) (fsm.NodeRef, fsm.Result) {
+	switch {
+	case o.Release != nil:
+		return b.ExecNodeIn(*o.Release)
+	case o.Stop:
+		return b.ExecNode(fsm.ExecAlone)
+	}
+	return b.ExecNode(fsm.ExecBeside)
 }
 
 // named returns the command that a request's path names.

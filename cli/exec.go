@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,7 +18,7 @@ import (
 // execCommand returns `botnode exec`.
 func (a *app) execCommand() *cobra.Command {
 	c := &cobra.Command{
-		Use: "exec [--stop] -- COMMAND", Short: "Run a command once, where the bot's code and files are",
+		Use: "exec [--stop] [--release N] -- COMMAND", Short: "Run a command once, where the bot's code and files are",
 		Long: "Run COMMAND on the node that has the bot's files, in the current release, with the bot's environment. " +
 			"It reaches Discord as the bot does, but gets no events. " +
 			"What it writes to the replicated files is committed before exec returns. " +
@@ -26,6 +27,7 @@ func (a *app) execCommand() *cobra.Command {
 			"Exits with the command's exit code, or with 3 if the command or its writes may have been lost.",
 		Example: "  botnode exec -- node deploy-commands.js\n" +
 			"  botnode exec -- sqlite3 data/bot.db\n" +
+			"  botnode exec --release 7 -- alembic downgrade -1\n" +
 			"  botnode exec --stop -- sh -c 'node cleanup.js && node import.js'",
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
@@ -36,11 +38,17 @@ func (a *app) execCommand() *cobra.Command {
 	}
 	c.Flags().SetInterspersed(false) // without --, the flags after the program are still the program's
 	stop := c.Flags().Bool("stop", false, "stop the bot while the command runs; its events wait")
+	release := c.Flags().Uint64("release", 0,
+		"run in release `N`, even if that was rolled back; implies --stop (default: the current release)")
 	return a.remote(c, 0, func(ctx context.Context, client *api.Client, args []string) error {
 		signals, stopSignals := a.start.signals()
 		defer stopSignals()
 		s := execSession{caller: a.caller, execs: client.Execs()}
-		if err := s.start(ctx, api.ExecOptions{Command: args, Stop: *stop}); err != nil {
+		o := api.ExecOptions{Command: args, Stop: *stop}
+		if c.Flags().Changed("release") {
+			o.Release = release
+		}
+		if err := s.start(ctx, o); err != nil {
 			return err
 		}
 		end, err := s.follow(ctx, signals)
@@ -72,11 +80,18 @@ func (s *execSession) start(ctx context.Context, o api.ExecOptions) (err error) 
 		return errs.WithHint(fmt.Errorf("%w; this command needs one with the deploy right", errs.ErrUnauthorized),
 			access.HintDeploy)
 	}
+	if errors.Is(err, errs.ErrBadRequest) && strings.Contains(err.Error(), `unknown field "release"`) {
+		return errs.WithHint(fmt.Errorf("%w: the node's botnode is too old for --release", errs.ErrRefused),
+			"upgrade all nodes")
+	}
 	if err != nil {
 		return err
 	}
-	if o.Stop {
+	if o.Stop || o.Release != nil {
 		s.warnf("the bot is stopped until the command on %s has ended\n", visible(s.exec.Node))
+	}
+	if o.Release != nil && *o.Release != 0 {
+		s.warnf("the node first installs release %d, unless it still has it\n", *o.Release)
 	}
 	if s.exec.Terminal {
 		s.terminal = terminal

@@ -20,6 +20,7 @@ import (
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/lab"
+	"github.com/botnode/botnode/worker/execs"
 )
 
 // workerBed is a real node with its admin API. The test plays the supervisors, by the commands that they cause.
@@ -49,6 +50,7 @@ func onWorkerBed(t *testing.T, holdRules uint64, test func(*workerBed)) {
 		host := b.lab.Net().Host()
 		o := admin.ServerOptions{Listener: simtest.Listen(t, host), Backend: b.lab.Node("joe").Admin()}
 		o.WorkerCommand = func(string) []string { return []string{"node", "bot.js"} }
+		o.Backend.Execs = &execs.Router{Self: "joe"}
 		server, err := admin.NewServer(o)
 		b.must(err)
 		server.Start()

@@ -108,6 +108,7 @@ const (
 	KindStartExec      Kind = 51
 	KindBeginMigration Kind = 52
 	KindEndExec        Kind = 53
+	KindExecInRelease  Kind = 107
 
 	// The list of a worker's replicated paths.
 	KindChangePaths      Kind = 124
@@ -272,6 +273,7 @@ var table = map[Kind]func() Command{
 	KindStartExec:      func() Command { return new(StartExec) },
 	KindBeginMigration: func() Command { return new(BeginMigration) },
 	KindEndExec:        func() Command { return new(EndExec) },
+	KindExecInRelease:  func() Command { return new(ExecInRelease) },
 
 	KindErase:        func() Command { return new(Erase) },
 	KindErased:       func() Command { return new(Erased) },

@@ -48,9 +48,10 @@ func (w *Worker) findExec(match func(Exec) bool) (Exec, bool) {
 	return Exec{}, false
 }
 
-// ExecWaits reports whether an exec has to wait for the end of the worker's copies.
+// ExecWaits reports whether an exec has to wait for the end of the worker's copies, or for its release's install.
 func (w *Worker) ExecWaits(e Exec) bool {
-	return e.Mode != ExecBeside && w.AnyWorkerCopy(hasBeenStarted)
+	obstacle, _ := w.execObstacle(e)
+	return e.Mode != ExecBeside && (obstacle != NoObstacle || w.AnyWorkerCopy(hasBeenStarted))
 }
 
 // WhyExecEnds says why an exec's node has to end it now, or returns "". An exec beside the worker gives way to all that
@@ -59,9 +60,12 @@ func (s *State) WhyExecEnds(b *Bot, e Exec) string {
 	isOutdated := e.Release != b.Releases.Current
 	node, _ := s.Node(e.Node.ID)
 	worker, _ := b.Consumer(WorkerConsumer)
+	obstacle, why := b.execObstacle(e)
 	switch {
 	case e.Mode == ExecMigration && isOutdated:
 		return "its deploy was cancelled"
+	case obstacle == FailedToInstall:
+		return why
 	case e.Mode != ExecBeside:
 		return ""
 	case isOutdated:
@@ -84,11 +88,18 @@ func (w *Worker) filesChangeWaits() bool {
 // ExecNode returns the node at which a new exec has to run, because the worker's files are there. Its result says why
 // no exec can start now.
 func (w *Worker) ExecNode(mode ExecMode) (NodeRef, Result) {
+	return w.execNode(mode, func(n *WorkerNode) (ObstacleKind, string) { return n.obstacleFor(w.Releases.Current) })
+}
+
+// codeCheck says why a node lacks the code for an exec, or returns NoObstacle.
+type codeCheck func(*WorkerNode) (ObstacleKind, string)
+
+func (w *Worker) execNode(mode ExecMode, checkCode codeCheck) (NodeRef, Result) {
 	if why := w.whyNoExec(mode); why != "" {
 		return NodeRef{}, refused(why)
 	}
 	worker, _ := w.Consumer(WorkerConsumer)
-	n := w.idleExecNode(&worker)
+	n := w.idleExecNode(&worker, checkCode)
 	if len(w.execs) > 0 {
 		n, _ = w.WorkerNode(w.execs[0].Node)
 	}
@@ -108,7 +119,7 @@ func (w *Worker) ExecNode(mode ExecMode) (NodeRef, Result) {
 	if !n.AcceptsDeploys {
 		return NodeRef{}, refused("node " + n.Node.ID + " has the bot's files, and lacks --accept-deploys")
 	}
-	if _, why := n.obstacleFor(w.Releases.Current); why != "" {
+	if _, why := checkCode(&n); why != "" {
 		return NodeRef{}, refused("node " + n.Node.ID + " has the bot's files, but " + why)
 	}
 	return n.Node, Result{}
@@ -135,11 +146,11 @@ func (w *Worker) whyNoExec(mode ExecMode) string {
 // idleExecNode returns the node for an exec while no copy has been started, or an empty record. It prefers a node with
 // an offer, since a silent node has none. Next it prefers that of the last supervisor, which also has the files that
 // aren't replicated.
-func (w *Worker) idleExecNode(worker *Consumer) (best WorkerNode) {
+func (w *Worker) idleExecNode(worker *Consumer, checkCode codeCheck) (best WorkerNode) {
 	bestRank := 0
 	for _, n := range w.WorkerNodes() {
 		filesObstacle, _ := w.Files.obstacle(&n)
-		codeObstacle, _ := n.obstacleFor(w.Releases.Current)
+		codeObstacle, _ := checkCode(&n)
 		rank := 1
 		switch {
 		case filesObstacle != NoObstacle || codeObstacle != NoObstacle:
@@ -178,6 +189,7 @@ func (x reconciler) execHasFilesElsewhere(cp *Copy) bool {
 // settleExecs gives a migration that is due to a node, once nothing uses the files. It reports whether the worker has
 // to be stopped, for that migration or for another exec. Changes of the files have been settled before.
 func (x reconciler) settleExecs() (stops bool) {
+	x.takeBackMigration()
 	if _, hasLone := x.b.LoneExec(); hasLone {
 		return true
 	}
@@ -193,6 +205,20 @@ func (x reconciler) settleExecs() (stops bool) {
 		x.b.assignMigration(offer.Node)
 	}
 	return offer != nil
+}
+
+// takeBackMigration frees a migration that hasn't begun, if its node no longer offers to start the worker.
+func (x reconciler) takeBackMigration() {
+	e, _ := x.b.LoneExec()
+	isOffer := func(cp *Copy) bool { return cp.Node == e.Node && !x.losesItsNode(cp) }
+	if x.s.MayMoveExec(x.b, e) && !x.b.AnyWorkerCopy(isOffer) {
+		x.b.removeExec(e)
+	}
+}
+
+// MayMoveExec reports whether an exec is a migration that goes to another node when its own has no offer left.
+func (s *State) MayMoveExec(b *Bot, e Exec) bool {
+	return e.Mode == ExecMigration && !b.migrationHasBegun && s.hasRules(rulesMigrationMoves)
 }
 
 // dropExecs removes the execs at node processes that are gone. The caller has to reconcile the worker afterwards.
@@ -269,12 +295,17 @@ func (c *StartExec) apply(s *State) Result {
 		if res.Code != OK {
 			return res
 		}
-		if node != c.Node {
-			return Result{Code: Conflict, Msg: "the bot has moved to node " + node.ID + " meanwhile; try again"}
-		}
-		b.execs = append(b.execs, Exec{ID: c.ID, Node: c.Node, Release: b.Releases.Current, Mode: mode})
-		return Result{}
+		return b.addExec(Exec{ID: c.ID, Node: c.Node, Release: b.Releases.Current, Mode: mode}, node)
 	})
+}
+
+// addExec records an exec, if it is at the node that has the worker's files.
+func (w *Worker) addExec(e Exec, withFiles NodeRef) Result {
+	if e.Node != withFiles {
+		return Result{Code: Conflict, Msg: "the bot has moved to node " + withFiles.ID + " meanwhile; try again"}
+	}
+	w.execs = append(w.execs, e)
+	return Result{}
 }
 
 // EndExec records that no process of an exec is left, and that its writes are committed. For a migration it decides

@@ -97,7 +97,7 @@ func (w *Worker) abandonExecs() {
 }
 
 // BeginMigration records that a migration's command is about to start, and keeps the files as they are now. The node
-// proposes it when the files on its disk are committed.
+// proposes it when the files on its disk are committed. A repeat has no effect, and nor has one for another exec.
 //
 // Guard: the state has the migration at that node, and its release is still the current one.
 type BeginMigration struct{ ExecRef }

@@ -36,8 +36,8 @@ func (b *bench) migration() ExecRef {
 	return ExecRef{testBot, e.ID, e.Node}
 }
 
-// migrationBench has the migration of release 2 in the middle of its work at joe.
-func migrationBench(t *testing.T) *bench {
+// givenMigrationBench has given the migration of release 2 to joe, which hasn't begun it.
+func givenMigrationBench(t *testing.T) *bench {
 	b := execBench(t)
 	deploy := b.deployWithMigration().(*WriteFiles)
 	deploy.Wait = NoWait
@@ -46,6 +46,12 @@ func migrationBench(t *testing.T) *bench {
 	b.wantStarted("1 draining")
 	b.must(raise(1, CopyGone))
 	b.wantStarted("")
+	return b
+}
+
+// migrationBench has the migration of release 2 in the middle of its work at joe.
+func migrationBench(t *testing.T) *bench {
+	b := givenMigrationBench(t)
 	b.must(b.claim(joe, 11, ""), &BeginMigration{b.migration()})
 	b.must(b.parts(ToFiles, halfMigrated)...)
 	b.wantReleases("replaced starting")
@@ -198,6 +204,79 @@ func TestRollbackEndsTheMigrationOfAFirstDeploy(t *testing.T) {
 	}
 }
 
+func TestMigrationThatHasNotBegunLeavesItsNode(t *testing.T) {
+	for name, cause := range map[string]Command{
+		"the node stops":      &Leave{ConsumerRef: theWorker, Node: joe, Supervisor: uint64(joe.ID[0])},
+		"the node is drained": &Drain{joe.ID, true},
+		"the node is silent":  raise(3, CopyGone),
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := givenMigrationBench(t)
+			atJoe := b.migration()
+			b.must(cause)
+			b.wantCode(Old, &BeginMigration{atJoe})
+			b.wantCode(Old, &EndExec{atJoe, "its node is stopping"})
+			if atJoe.Node != joe || b.migration().Node != mike {
+				t.Fatalf("the migration has gone from %v to %v", atJoe.Node, b.migration().Node)
+			}
+			b.must(&BeginMigration{b.migration()}, &EndExec{b.migration(), ""})
+			b.wantReleases("replaced starting")
+			b.wantStarted("2 starting")
+
+			hasBegun := migrationBench(t)
+			underOldRules := givenMigrationBench(t)
+			underOldRules.state.Rules = 9
+			for _, b := range []*bench{hasBegun, underOldRules} {
+				b.must(cause)
+				if b.migration().Node != joe {
+					t.Errorf("under rules %d, the migration is at %v", b.state.Rules, b.migration().Node)
+				}
+			}
+		})
+	}
+}
+
+func TestExecInAReleaseThatWasRolledBack(t *testing.T) {
+	b := migrationBench(t)
+	b.must(&EndExec{b.migration(), ""}, crash(3, true), offer(4, joe))
+	b.wantReleases("live start_failed")
+	b.must(crash(2, true))
+	b.wantStarted("4 starting")
+	ref := ExecRef{testBot, 7, joe}
+	b.wantCode(Refused, &ExecInRelease{ref, 3})
+	b.wantCode(Refused, &ExecInRelease{ref, 0}) // no node has a program of its own
+	b.wantCode(Conflict, &ExecInRelease{ExecRef{testBot, 7, mike}, 2})
+	b.must(&ExecInRelease{ref, 2}, raise(4, CopyGone), offer(5, joe))
+	b.throughSnapshot()
+	b.wantStarted("")
+	e, _ := b.bot().LoneExec()
+	if e.Release != 2 || !b.bot().ExecWaits(e) {
+		t.Fatalf("%+v doesn't wait for its node to report release 2 again", e)
+	}
+	b.install(2, InstallFailed, joe)
+	if why := b.state.WhyExecEnds(b.bot(), e); !strings.Contains(why, "failed to install release 2") {
+		t.Errorf("the exec ends with %q", why)
+	}
+	b.install(2, InstallDone, joe)
+	b.must(&ExecInRelease{ref, 2}) // a repeat
+	if b.bot().ExecWaits(e) || b.state.WhyExecEnds(b.bot(), e) != "" {
+		t.Error("the exec can't start")
+	}
+	b.must(&EndExec{ref, ""})
+	b.wantReleases("live start_failed")
+	b.wantStarted("5 starting")
+}
+
+func TestExecInAFirstReleaseThatHasFailed(t *testing.T) {
+	b := workerBench(t, "")
+	b.must(setUp(joe, deploysWithFiles), offer(1, joe))
+	b.deploy()
+	b.install(1, InstallDone, joe)
+	b.must(crash(1, true))
+	b.wantReleases("start_failed")
+	b.must(&ExecInRelease{ExecRef{testBot, 7, joe}, 1})
+}
+
 func TestExecNeedsAcceptDeploys(t *testing.T) {
 	b := filesBench(t)
 	if res := b.do(&StartExec{ExecRef{testBot, 7, joe}, false})[0]; !strings.Contains(res.Msg, "--accept-deploys") {
@@ -250,11 +329,14 @@ func (m *migrationModel) step() {
 		m.propose(&StartExec{ExecRef{testBot, m.next, node}, m.rand.IntN(2) == 0})
 	case n == 5:
 		m.throughSnapshot()
+	case n == 6:
+		m.propose(&ExecInRelease{ExecRef{testBot, m.next, node}, uint64(m.rand.IntN(4))})
 	case n < 9 && len(m.late) > 0:
 		m.do(m.late[m.rand.IntN(len(m.late))])
 	case n < 20:
 		m.do(offer(m.next, node))
-		for _, number := range []uint64{rs.Current, rs.Next} {
+		lone, _ := m.bot().LoneExec()
+		for _, number := range []uint64{rs.Current, rs.Next, lone.Release} {
 			r, _ := rs.Get(number)
 			m.do(&ReportInstall{testBot, node, number, r.ID, Install{State: InstallDone, Seq: m.next}})
 		}

@@ -585,6 +585,7 @@ func (g *gen) files(b *Bot, cp Copy) Command {
 		&AgeSavedFiles{b.Name, g.near(b.Files.LastSaved), int64(g.requests) * SavedFilesMS / 8, true},
 		&NoteBackup{BackupMark{uint64(g.n("index", 0, 3)), 1, BackupPlace(g.n("place", 0, 2))}},
 		&StartExec{exec, g.n("alone", 0, 1) == 1},
+		&ExecInRelease{exec, g.near(b.Releases.Current)},
 		&BeginMigration{exec},
 		&EndExec{exec, "failure"[:g.n("failure", 0, 1)]},
 		&ReportFolder{b.Name, cp.Node, Folder{"code", dataPaths}},

@@ -140,6 +140,7 @@ func samples() map[Kind]Command {
 		KindStartExec:        &StartExec{ExecRef{"b", 7, joe}, true},
 		KindBeginMigration:   &BeginMigration{ExecRef{"b", 7, joe}},
 		KindEndExec:          &EndExec{ExecRef{"b", 7, joe}, "why"},
+		KindExecInRelease:    &ExecInRelease{ExecRef{"b", 7, joe}, 2},
 		KindRollback:         &Rollback{Bot: "b", Rev: 1, Release: 2},
 		KindEndTrial:         &EndTrial{ConsumerRef: theWorker, ID: 7},
 		KindWriteFiles: slices.Collect((&WriteFiles{

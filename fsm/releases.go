@@ -221,6 +221,8 @@ func (w *Worker) dropOldReleases() {
 	}
 }
 
+var noRelease = refused("no such release; `botnode releases` lists those that are kept")
+
 // Rollback deploys an earlier release again. If Release is 0, the worker goes back to the code in the nodes' own
 // folders.
 //
@@ -262,7 +264,7 @@ func (c *Rollback) apply(s *State) Result {
 		case c.Release == 0 && !b.canRun(0) && !endsFirstMigration:
 			return refused("no node has a program in its own folder")
 		case c.Release != 0 && rs.find(c.Release) == nil:
-			return refused("no such release; `botnode releases` lists those that are kept")
+			return noRelease
 		case c.Release != 0 && rs.find(c.Release).Migration.IsDue():
 			return refused("the migration of that release hasn't succeeded, and a rollback runs none; " +
 				"deploy the code again, with or without --migrate")

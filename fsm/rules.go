@@ -57,6 +57,7 @@ var rulesOf = map[Kind]uint64{
 	KindStartExec:      rulesExecs,
 	KindBeginMigration: rulesExecs,
 	KindEndExec:        rulesExecs,
+	KindExecInRelease:  rulesExecInRelease,
 
 	KindReportErrors: rulesErrors,
 
@@ -192,6 +193,9 @@ const (
 	rulesRelaunch       = 10 // a part that a manager asks for again waits for the offers of all supervisors
 	rulesLastingRestart = 10 // a rollback doesn't call off a restart that is due
 	rulesQuickRollback  = 10 // a rollback switches all parts at once
+
+	rulesExecInRelease  = 10 // an exec may name its release
+	rulesMigrationMoves = 10 // a migration that hasn't begun is taken from a node that stops, drains or is silent
 )
 
 // OldestHeldRules are the oldest rules at which an operator can keep a cluster with --hold-rules. Under these rules and

@@ -41,6 +41,8 @@ type Exec struct {
 	Begin func(context.Context) error
 	// Started is called when the command has started.
 	Started func(Processes)
+	// BeforeResume is called before the keeper ends a pause of its own. It may pause or kill the processes.
+	BeforeResume func()
 	// End is as Place.EndExec.
 	End func(why error)
 }
@@ -87,10 +89,27 @@ func (s *Supervisor) Exec(ctx, stop context.Context, e Exec) (ExecResult, error)
 		return failedStart(e.Command[0], err), nil
 	}
 	p.setRunning(true)
-	run.Started(p)
 	e.Started(p)
+	run.Started(keptExec{p, ctx, e.BeforeResume})
 	why := p.wait()
 	return resultOf(p, why, printed.cause()), nil
+}
+
+// keptExec is the keeper's view of an exec's processes. The node may stall while the keeper has paused them, for so
+// long that the cluster gives the exec up.
+type keptExec struct {
+	*process
+	aborted      context.Context
+	beforeResume func()
+}
+
+// Resume implements Processes.
+func (k keptExec) Resume() {
+	k.beforeResume()
+	if k.aborted.Err() != nil {
+		k.kill()
+	}
+	k.process.Resume()
 }
 
 // failedStart describes a command that couldn't be started.

@@ -97,12 +97,12 @@ func (p *process) Pause() {
 	}
 }
 
-// Resume implements Processes.
+// Resume implements Processes. Processes that are to be killed stay paused: the signal may follow a moment later.
 func (p *process) Resume() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.pauses--
-	if p.running && p.pauses == 0 {
+	if p.running && p.pauses == 0 && p.killed.Err() == nil {
 		p.program.Resume()
 	}
 }

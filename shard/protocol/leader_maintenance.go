@@ -61,10 +61,11 @@ func (l *Leader) planCopies(now Time, s *fsm.State, b *fsm.Bot, live map[string]
 }
 
 // planExecs removes the execs (the commands of an operator) that are on silent nodes, so that the worker can start
-// elsewhere. It follows planCopies, which removes those nodes' offers to start it.
+// elsewhere. It follows planCopies, which removes those nodes' offers to start it. That is enough to move a migration
+// which hasn't begun.
 func (l *Leader) planExecs(now Time, s *fsm.State, b *fsm.Bot, live map[string]liveNode) {
 	for _, e := range b.Execs() {
-		if isLive(live, e.Node) || now <= l.unheardAfter(e.Node) {
+		if isLive(live, e.Node) || now <= l.unheardAfter(e.Node) || s.MayMoveExec(b, e) {
 			continue
 		}
 		l.propose(now, s, fmt.Sprintf("exec %d", e.ID), &fsm.EndExec{

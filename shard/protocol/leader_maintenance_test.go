@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/fileset"
 )
 
 // The leader takes a lock from a process that is silent, no sooner than it may
@@ -77,6 +78,40 @@ func TestLeaderRemovesASilentNodesWorkerOnlyForAnother(t *testing.T) {
 			consumer, _ := s.Bot(testBot).Consumer(fsm.WorkerConsumer)
 			if active, _ := consumer.Active(); (active.ID != 1) != tc.isRemoved {
 				t.Errorf("%s: the copies are %+v", name, consumer.Copies)
+			}
+		})
+	}
+}
+
+func TestLeaderFailsASilentNodesMigrationOnlyIfItHasBegun(t *testing.T) {
+	for _, hasBegun := range []bool{false, true} {
+		b := newLeaderBench(t, 1, "joe", "mike")
+		b.apply(&fsm.Rules{N: fsm.KnownRules})
+		worker := fsm.ConsumerRef{Bot: testBot, Consumer: fsm.WorkerConsumer}
+		deploy := fsm.WriteFiles{Bot: testBot, To: fsm.ToRelease, ID: 7, Migrate: "migrate"}
+		code := fileset.Set{}.With(fileset.Changes{"bot.js": {Path: "bot.js"}})
+		for part := range deploy.Parts(fileset.Set{}, code) {
+			b.apply(part)
+		}
+		for i, node := range b.nodes {
+			id := uint64(i + 1)
+			setup := fsm.WorkerSetup{Node: node, Supervisor: id, AcceptsDeploys: true, NeedsRelease: true}
+			done := fsm.Install{State: fsm.InstallDone, Seq: 1}
+			b.apply(&fsm.SetUpWorker{Bot: testBot, WorkerSetup: setup},
+				&fsm.Offer{ConsumerRef: worker, Copy: fsm.Copy{ID: id, Node: node, Supervisor: id}},
+				&fsm.ReportInstall{Bot: testBot, Node: node, Release: 1, ID: deploy.ID, Install: done})
+		}
+		if hasBegun {
+			b.apply(&fsm.BeginMigration{ExecRef: fsm.ExecRef{Bot: testBot, ID: deploy.ID, Node: b.nodes[0]}})
+		}
+		for range 25 {
+			b.pass(200*time.Millisecond, "joe")
+			b.settle()
+		}
+		b.m.View(func(_ uint64, s *fsm.State) {
+			r, _ := s.Bot(testBot).Releases.Get(1)
+			if (r.State == fsm.ReleaseMigrationFailed) != hasBegun || (r.Migration.Node == "joe") != hasBegun {
+				t.Errorf("has begun: %t; the release is %v, with %+v", hasBegun, r.State, r.Migration)
 			}
 		})
 	}

@@ -3,7 +3,6 @@
 package execs_test
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -64,10 +63,10 @@ type bed struct {
 type faults struct {
 	// lost is the kind of command that never reaches the log, and unanswered the kind that does but seems to fail.
 	lost, unanswered fsm.Kind
-	// missed is a command that the cluster has committed, and that the node applies only at its next Sync.
-	missed fsm.Command
-	// syncFails makes each Sync fail.
-	syncFails bool
+	// inFlight is a command that the leader has proposed. It is committed just before the node's next proposal.
+	inFlight fsm.Command
+	// meanwhile is called while the answer to a proposal is under way.
+	meanwhile func()
 	// commit takes the place of the commit of the files, if it is set.
 	commit func(context.Context) error
 }
@@ -202,21 +201,25 @@ func (b *bed) wantSteps(want string) {
 	}
 }
 
+// signals returns those of the steps that have reached a command's processes.
+func (b *bed) signals() string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	isOther := func(step string) bool { return step != "pause" && step != "resume" && !strings.HasPrefix(step, "SIG") }
+	return strings.Join(slices.DeleteFunc(slices.Clone(b.steps), isOther), ", ")
+}
+
 // View implements execs.Cluster, as do Changed, Self, Fresh, Sync and Apply.
 func (b *bed) View(f func(*fsm.State)) uint64 { return b.node.View(f) }
 func (b *bed) Changed() <-chan struct{}       { return b.node.Changed() }
 func (b *bed) Self() fsm.NodeRef              { return b.node.Self() }
 func (b *bed) Fresh() bool                    { return !b.isCutOff.Load() }
 
-func (b *bed) Sync(ctx context.Context) (err error) {
-	f := b.currentFaults()
-	if !b.Fresh() || f.syncFails {
+func (b *bed) Sync(ctx context.Context) error {
+	if !b.Fresh() {
 		return errNoLead
 	}
-	if f.missed != nil {
-		_, err = b.node.Apply(ctx, func(*fsm.State) fsm.Command { return f.missed })
-	}
-	return cmp.Or(err, ctx.Err())
+	return ctx.Err()
 }
 
 func (b *bed) Apply(ctx context.Context, build func(*fsm.State) fsm.Command) (fsm.Result, error) {
@@ -227,7 +230,13 @@ func (b *bed) Apply(ctx context.Context, build func(*fsm.State) fsm.Command) (fs
 		return fsm.Result{}, errNoLead
 	}
 	b.note(fmt.Sprintf("%T", cmd))
+	if f.inFlight != nil {
+		_, _ = b.node.Apply(ctx, func(*fsm.State) fsm.Command { return f.inFlight }) // a repeat is refused
+	}
 	res, err := b.node.Apply(ctx, func(*fsm.State) fsm.Command { return cmd })
+	if f.meanwhile != nil {
+		f.meanwhile()
+	}
 	if cmd.Kind() == f.unanswered {
 		return fsm.Result{}, errNoLead
 	}

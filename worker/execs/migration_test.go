@@ -119,13 +119,17 @@ func TestFailedMigrationFailsItsRelease(t *testing.T) {
 	}
 }
 
+func (b *bed) rollBack() {
+	back := &fsm.Rollback{Bot: bot, Release: 1}
+	b.withBot(func(state *fsm.Bot) { back.Rev = state.Releases.Rev })
+	b.must(back)
+}
+
 func TestRollbackEndsAMigration(t *testing.T) {
 	onVirtualClock(t, func(b *bed) {
 		c := b.migrate()
 		b.process()
-		back := &fsm.Rollback{Bot: bot, Release: 1}
-		b.withBot(func(state *fsm.Bot) { back.Rev = state.Releases.Rev })
-		b.must(back)
+		b.rollBack()
 		c.wantEnd(api.ExecEnd{Started: true, ExitCode: terminated, Why: "its deploy was cancelled"})
 		b.wantRelease(fsm.ReleaseCancelled, "")
 	})
@@ -203,8 +207,100 @@ func TestStoppingNodeBeginsNoMigration(t *testing.T) {
 	onVirtualClock(t, func(b *bed) {
 		b.runner.Leave(b.Context())
 		b.migrate()
+		b.pass(time.Minute)
+		b.wantSteps("")
+		b.wantWaitingRelease()
+	})
+}
+
+// wantWaitingRelease checks that release 2 is still to get its migration.
+func (b *bed) wantWaitingRelease() {
+	b.Helper()
+	b.withBot(func(state *fsm.Bot) {
+		if r, _ := state.Releases.Get(2); r.State != fsm.ReleaseStarting || !r.Migration.IsDue() {
+			b.Errorf("the release is %v (%q) with %+v", r.State, r.Why, r.Migration)
+		}
+	})
+}
+
+func TestNodeThatClosesBeforeTheCommandFailsNoRelease(t *testing.T) {
+	onVirtualClock(t, func(b *bed) {
+		b.setFaults(faults{lost: fsm.KindBeginMigration})
+		b.migrate()
+		b.pass(time.Second)
+		b.check(b.runner.Close())
+		b.pass(time.Minute)
+		b.wantWaitingRelease()
+	})
+}
+
+func TestMigrationThatWasTakenBackMayComeAgain(t *testing.T) {
+	onVirtualClock(t, func(b *bed) {
+		b.setFaults(faults{lost: fsm.KindBeginMigration})
+		b.migrate()
+		b.pass(time.Second)
+		b.must(&fsm.Drain{ID: b.Self().ID, On: true})
+		b.pass(time.Second)
 		b.awaitEmptyList()
-		b.wantSteps("EndExec")
+		b.setFaults(faults{})
+		b.must(&fsm.Drain{ID: b.Self().ID})
+		b.process().exit(0)
+		b.wantRelease(fsm.ReleaseStarting, "")
+		b.wantSteps(migratedOnce)
+	})
+}
+
+func TestMigrationThatWasGivenUpNeverResumes(t *testing.T) {
+	for name, giveUp := range map[string]func(*client){
+		"the node has applied that": func(c *client) { c.must(c.givingUp()) },
+		"that isn't committed yet":  func(c *client) { c.setFaults(faults{inFlight: c.givingUp()}) },
+		"by a rollback":             func(c *client) { c.rollBack() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			onVirtualClock(t, func(b *bed) {
+				c := b.migrate()
+				b.process().ignoresSIGTERM.Store(true)
+				b.isCutOff.Store(true)
+				b.pass(time.Second)
+				giveUp(c)
+				b.isCutOff.Store(false)
+				b.pass(time.Second)
+				b.awaitEmptyList()
+				if got := b.signals(); got != "pause, SIGKILL" {
+					b.Errorf("the signals are %q", got)
+				}
+			})
+		})
+	}
+}
+
+func TestLateAnswerNeitherStartsNorResumesAMigration(t *testing.T) {
+	onVirtualClock(t, func(b *bed) {
+		b.setFaults(faults{meanwhile: func() { b.isCutOff.Store(true) }})
+		b.migrate()
+		b.pass(time.Minute)
+		b.wantSteps("BeginMigration")
+	})
+	onVirtualClock(t, func(b *bed) {
+		b.migrate()
+		b.process()
+		b.isCutOff.Store(true)
+		b.pass(time.Second)
+		b.setFaults(faults{meanwhile: func() { b.isCutOff.Store(true) }})
+		b.isCutOff.Store(false)
+		b.pass(time.Minute)
+		b.wantSteps("BeginMigration, start, pause")
+	})
+}
+
+// The replication pauses a command for a moment now and then, and the node may stall in that moment.
+func TestPauseOfTheKeeperDoesNotEndWithoutContact(t *testing.T) {
+	onVirtualClock(t, func(b *bed) {
+		b.migrate()
+		p := b.process()
+		b.isCutOff.Store(true)
+		p.BeforeResume()
+		b.wantSteps("BeginMigration, start, pause")
 	})
 }
 

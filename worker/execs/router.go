@@ -128,7 +128,7 @@ func (r *Router) serve(ctx context.Context, req request) (a answer, err error) {
 	case req.Input != nil:
 		a.Taken = x.streams.write(*req.Input)
 	case req.End:
-		x.stop(errAsked)
+		x.end(errAsked)
 	}
 	return a, err
 }

@@ -3,7 +3,6 @@ package execs
 import (
 	"cmp"
 	"context"
-	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -17,13 +16,6 @@ import (
 	"github.com/botnode/botnode/worker"
 )
 
-const (
-	// watchEvery is how often a run looks at the state.
-	watchEvery = 50 * time.Millisecond
-	// cutOffLimit is how long a `botnode exec` stays paused at a node without contact, before its user is told.
-	cutOffLimit = 15 * time.Second
-)
-
 // run is one exec at this node, from its start until nobody asks for its output any more.
 type run struct {
 	r       *Runner
@@ -33,7 +25,7 @@ type run struct {
 	output  *output
 
 	// The end of aborted kills the processes, and ends all waits for the cluster. The end of stopped, which follows
-	// from it, sends SIGTERM. Their causes are shown to the user.
+	// from it, sends SIGTERM. Their causes are shown to the user. Only the method end calls stop.
 	aborted, stopped context.Context
 	abort, stop      context.CancelCauseFunc
 
@@ -41,6 +33,12 @@ type run struct {
 	processes atomic.Pointer[worker.Processes] // nil until the command has started
 	ended     chan struct{}                    // closed when the run has its result
 	failure   string                           // for fsm.EndExec; others read it after ended is closed
+	// isPutOff means that the run is a migration that the node has dropped before its command started. That is no
+	// failure: the state gives it to a node again. Others read it after ended is closed.
+	isPutOff bool
+
+	mu       sync.Mutex // guards isPaused
+	isPaused bool       // the processes are paused for lack of contact with the leader
 }
 
 func (r *Runner) newRun(id uint64, command []string, s *streams) *run {
@@ -78,12 +76,15 @@ func (x *run) execute() {
 	if end.Started && len(files) > 0 {
 		end.Uncommitted = x.commitFiles()
 	}
+	x.isPutOff = x.isMigration() && !end.Started && x.aborted.Err() != nil
 	if x.isMigration() {
 		x.failure = cmp.Or(x.failure, end.Uncommitted)
 		x.r.o.Logger.Info("the migration has ended", zap.String("why", cmp.Or(x.failure, "exit status 0")))
 	}
-	// After an error, Runner.follow goes on trying. The user's writes don't depend on this command.
-	_, _ = x.r.propose(x.aborted, &fsm.EndExec{ExecRef: x.r.ref(x.id), Failure: x.failure})
+	if !x.isPutOff {
+		// After an error, Runner.follow goes on trying. The user's writes don't depend on this command.
+		_, _ = x.r.propose(x.aborted, &fsm.EndExec{ExecRef: x.r.ref(x.id), Failure: x.failure})
+	}
 
 	stopWatching()
 	watcher.Wait()
@@ -146,28 +147,17 @@ func (x *run) launch(e worker.Exec) (worker.ExecResult, error) {
 	e.Key, revoke = x.r.o.NewKey(x.stopped, x.r.o.Bot)
 	defer revoke()
 	e.Begin = x.begin
-	e.End = x.stop
+	e.BeforeResume = func() { x.check() }
+	e.End = x.end
 	e.Output = func(l worker.Line) {
 		x.output.add(l.Stream, []byte(l.Text+"\n"))
 		x.r.keep(botlog.Line{Kind: l.Stream, PID: l.PID, Release: e.Release, Text: l.Text})
 	}
 	e.Started = func(p worker.Processes) { x.processes.Store(&p) }
 	if x.streams != nil {
-		defer x.streams.connect(x.stopped, &e, x.output)()
+		defer x.streams.connect(x.aborted, x.stopped, &e, x.output)()
 	}
 	return x.r.o.Run(x.aborted, x.stopped, e)
-}
-
-// begin is the last step before the command starts. A migration starts only when the cluster knows that it may have.
-func (x *run) begin(ctx context.Context) error {
-	if !x.isMigration() {
-		return nil
-	}
-	res, err := x.r.propose(ctx, &fsm.BeginMigration{ExecRef: x.r.ref(x.id)})
-	if err == nil && res.Code != fsm.OK {
-		return errors.New(res.Msg)
-	}
-	return err
 }
 
 // commitFiles waits until the command's writes are committed. It returns why they may not be, or "".
@@ -185,61 +175,4 @@ func (x *run) commitFiles() (why string) {
 		}
 	})
 	return why
-}
-
-// watch ends the run when the state or the lack of a user calls for that, until ctx ends. While the node is out of
-// contact, the cluster may give the files to another node, so watch pauses the processes as the supervisor does a copy.
-func (x *run) watch(ctx context.Context) {
-	var paused worker.Processes
-	lastFresh := time.Now()
-	pause.Every(ctx, watchEvery, func(now time.Time) {
-		x.followState()
-		if !x.isMigration() && x.silence() > api.ExecLease {
-			x.stop(errAbandoned)
-		}
-		isFresh := x.r.o.Cluster.Fresh()
-		if isFresh {
-			lastFresh = now
-		}
-		if !x.isMigration() && now.Sub(lastFresh) > cutOffLimit {
-			x.abort(errCutOff)
-		}
-		if started := x.processes.Load(); !isFresh && paused == nil && started != nil {
-			paused = *started
-			paused.Pause()
-		} else if isFresh && paused != nil && x.mayResume(ctx) {
-			paused.Resume()
-			paused = nil
-		}
-	})
-}
-
-// mayResume reports whether the state still has the exec. A node that is in contact again may not have applied the
-// entry that has dropped the exec, and has let the worker start elsewhere.
-func (x *run) mayResume(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
-	defer cancel()
-	if x.r.o.Cluster.Sync(ctx) != nil {
-		return false
-	}
-	x.followState()
-	return x.aborted.Err() == nil
-}
-
-// followState ends the run if the state has dropped its exec, or needs the files for something else.
-func (x *run) followState() {
-	self := x.r.o.Cluster.Self()
-	listed := false
-	why := ""
-	x.r.withBot(func(s *fsm.State, b *fsm.Bot) {
-		var record fsm.Exec
-		if record, listed = b.Exec(x.id, self); listed {
-			why = s.WhyExecEnds(b, record)
-		}
-	})
-	if !listed {
-		x.abort(errCutOff)
-	} else if why != "" {
-		x.stop(errors.New(why))
-	}
 }

@@ -17,6 +17,7 @@ import (
 
 const (
 	whyCutOff   = "its node has lost contact with the cluster"
+	whySilent   = "its node is silent"
 	whyStopping = "its node is stopping"
 )
 
@@ -158,6 +159,11 @@ func TestLateRepeatOfAStartRunsNothing(t *testing.T) {
 
 func (c *client) ref() fsm.ExecRef { return fsm.ExecRef{Bot: bot, ID: c.exec.ID, Node: c.Self()} }
 
+// givingUp is what the leader proposes for a silent node.
+func (c *client) givingUp() fsm.Command {
+	return &fsm.EndExec{ExecRef: c.ref(), Failure: whySilent}
+}
+
 func TestNodeEndsAnExec(t *testing.T) {
 	for why, cause := range map[string]func(*client){
 		"it was interrupted":                         func(c *client) { c.check(c.router.End(c.Context(), c.exec)) },
@@ -211,7 +217,7 @@ func TestExecThatTheStateHasDroppedIsKilled(t *testing.T) {
 	onVirtualClock(t, func(b *bed) {
 		c := b.start(script)
 		b.process()
-		b.must(&fsm.EndExec{ExecRef: c.ref(), Failure: "its node is silent"})
+		b.must(c.givingUp())
 		c.wantEnd(api.ExecEnd{Started: true, ExitCode: killed, Why: whyCutOff, Uncommitted: whyCutOff})
 	})
 }
@@ -230,7 +236,7 @@ func (b *bed) cutOff() (*client, *process) {
 func TestExecIsPausedUntilItsNodeHasCaughtUp(t *testing.T) {
 	onVirtualClock(t, func(b *bed) {
 		c, p := b.cutOff()
-		b.setFaults(faults{syncFails: true})
+		b.setFaults(faults{lost: fsm.KindBeginMigration})
 		b.isCutOff.Store(false)
 		c.follow(4 * time.Second)
 		b.wantSteps("StartExec, start, pause")
@@ -238,17 +244,57 @@ func TestExecIsPausedUntilItsNodeHasCaughtUp(t *testing.T) {
 		c.follow(time.Minute)
 		p.exit(0)
 		c.wantEnd(api.ExecEnd{Started: true})
-		b.wantSteps("StartExec, start, pause, resume, commit, EndExec")
+		b.wantSteps("StartExec, start, pause, BeginMigration, resume, commit, EndExec")
 	})
 }
 
 func TestExecThatWasDroppedMeanwhileNeverResumes(t *testing.T) {
 	onVirtualClock(t, func(b *bed) {
 		c, _ := b.cutOff()
-		b.setFaults(faults{missed: &fsm.EndExec{ExecRef: c.ref(), Failure: "its node is silent"}})
+		b.setFaults(faults{inFlight: c.givingUp()})
 		b.isCutOff.Store(false)
 		c.wantEnd(api.ExecEnd{Started: true, ExitCode: killed, Why: whyCutOff, Uncommitted: whyCutOff})
+		b.wantSteps("StartExec, start, pause, BeginMigration, SIGKILL, commit")
+	})
+}
+
+// To tell it to end would hang up its terminal, and that resumes a process.
+func TestPausedExecIsKilledWhenItsUserIsLost(t *testing.T) {
+	onVirtualClock(t, func(b *bed) {
+		b.cutOff()
+		b.pass(api.ExecLease + time.Second)
 		b.wantSteps("StartExec, start, pause, SIGKILL, commit")
+	})
+}
+
+func TestExecDoesNotStartWithoutContact(t *testing.T) {
+	onVirtualClock(t, func(b *bed) {
+		c := b.start(api.ExecOptions{Command: script.Command, Stop: true})
+		b.isCutOff.Store(true)
+		b.endServingCopy()
+		c.follow(4 * time.Second)
+		b.wantSteps("StartExec")
+		b.isCutOff.Store(false)
+		b.process().exit(0)
+		c.wantEnd(api.ExecEnd{Started: true})
+	})
+}
+
+func TestExecRunsInTheReleaseThatItNames(t *testing.T) {
+	onVirtualClock(t, func(b *bed) {
+		b.deploy("")
+		c := b.start(api.ExecOptions{Command: script.Command, Release: new(uint64(1))})
+		b.endServingCopy()
+		c.follow(time.Minute)
+		b.wantSteps("ExecInRelease")
+		done := fsm.Install{State: fsm.InstallDone, Seq: 1000}
+		b.must(&fsm.ReportInstall{Bot: bot, Node: b.Self(), Release: 1, ID: 100, Install: done})
+		p := b.process()
+		if p.Release != 1 {
+			b.Errorf("%+v", p.Exec)
+		}
+		p.exit(0)
+		c.wantEnd(api.ExecEnd{Started: true})
 	})
 }
 

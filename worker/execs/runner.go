@@ -91,14 +91,15 @@ func (r *Runner) listed() (execs []fsm.Exec) {
 // doesn't run here, such as one whose start or end had an unknown outcome.
 func (r *Runner) follow(ctx context.Context, e fsm.Exec) {
 	x := r.find(e.ID)
-	if x == nil && e.Mode == fsm.ExecMigration && r.startMigration(e) {
+	if x != nil && !x.hasEnded() {
 		return
 	}
-	failure := errStopping.Error()
+	if e.Mode == fsm.ExecMigration && (x == nil || x.isPutOff) {
+		r.startMigration(e)
+		return
+	}
+	failure := ""
 	if x != nil {
-		if !x.hasEnded() {
-			return
-		}
 		failure = x.failure
 	}
 	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
@@ -117,18 +118,17 @@ func (r *Runner) forgetEnded(listed []fsm.Exec) {
 	})
 }
 
-// startMigration reports false if the node is stopping.
-func (r *Runner) startMigration(e fsm.Exec) bool {
+// startMigration does nothing if the node is stopping. The state then gives the migration to another node.
+func (r *Runner) startMigration(e fsm.Exec) {
 	var release fsm.Release
 	r.withBot(func(_ *fsm.State, b *fsm.Bot) { release, _ = b.Releases.Get(e.Release) })
 	x := r.newRun(e.ID, []string{"/bin/sh", "-c", release.Migration.Command}, nil)
 	if !r.add(x) {
-		return false
+		return
 	}
 	r.o.Logger.Info("running the migration", zap.Uint64("release", e.Release))
 	r.keep(botlog.Line{Kind: api.LogDeploy, Release: e.Release, Text: fmt.Sprint("migrating for release ", e.Release)})
 	go x.execute()
-	return true
 }
 
 // start records a `botnode exec` in the state, and has it run. If start fails, the command doesn't run.
@@ -146,7 +146,11 @@ func (r *Runner) start(ctx context.Context, o api.ExecOptions) (api.Exec, error)
 		streams.close()
 		return api.Exec{}, fmt.Errorf("%w: node %s is stopping; try again in a moment", errs.ErrRefused, self)
 	}
-	res, err := r.propose(ctx, &fsm.StartExec{ExecRef: r.ref(x.id), Alone: o.Stop})
+	var cmd fsm.Command = &fsm.StartExec{ExecRef: r.ref(x.id), Alone: o.Stop}
+	if o.Release != nil {
+		cmd = &fsm.ExecInRelease{ExecRef: r.ref(x.id), Release: *o.Release}
+	}
+	res, err := r.propose(ctx, cmd)
 	if err = startError(res, err); err != nil {
 		x.finish(api.ExecEnd{})
 		return api.Exec{}, err
@@ -193,7 +197,7 @@ func (r *Runner) Leave(ctx context.Context) {
 	runs := r.refuseMore()
 	for _, x := range runs {
 		if !x.isMigration() {
-			x.stop(errStopping)
+			x.end(errStopping)
 		}
 	}
 	for _, x := range runs {

@@ -54,7 +54,7 @@ func openStreams(o api.ExecOptions) (*streams, error) {
 
 // connect gives the streams to a command that is about to start, and copies what it prints to out. A command that
 // prints faster than out is read has to wait. The caller calls finish when the command has ended.
-func (s *streams) connect(stopped context.Context, e *worker.Exec, out *output) (finish func()) {
+func (s *streams) connect(aborted, stopped context.Context, e *worker.Exec, out *output) (finish func()) {
 	e.Stdin = s.theirs[0]
 	e.Stdout = s.theirs[1]
 	e.Stderr = s.theirs[2]
@@ -72,8 +72,13 @@ func (s *streams) connect(stopped context.Context, e *worker.Exec, out *output) 
 	}
 	if s.isTerminal {
 		e.Env = append(e.Env, "TERM="+s.term)
-		// A shell ignores SIGTERM, but ends when its terminal hangs up.
-		context.AfterFunc(stopped, func() { closeAll(s.ours) })
+		// A shell ignores SIGTERM, but ends when its terminal hangs up. A hang-up also sends SIGCONT, so a command that
+		// is being killed gets none.
+		context.AfterFunc(stopped, func() {
+			if aborted.Err() == nil {
+				closeAll(s.ours)
+			}
+		})
 	}
 	return func() {
 		endRunning()

@@ -215,6 +215,26 @@ func TestBackoffDoubles(t *testing.T) {
 	}
 }
 
+func TestCommandThatStopsTheWorkerEndsItsBackoff(t *testing.T) {
+	r := newRig()
+	for i := range 8 {
+		r.run(lastBackoff)
+		r.exit(r.started[i])
+	}
+	r.run(0)
+	exec := fsm.ExecRef{Bot: rigWorker.Bot, ID: 7, Node: r.Self}
+	if res := r.apply(&fsm.StartExec{ExecRef: exec, Alone: true}); res.Code != fsm.OK {
+		t.Fatalf("%+v", res)
+	}
+	r.run(time.Second)
+	meanwhile := len(r.started)
+	r.apply(&fsm.EndExec{ExecRef: exec})
+	r.run(0)
+	if meanwhile != 8 || len(r.started) != 9 {
+		t.Errorf("%d copies were started until the command's end, and %d just after it", meanwhile, len(r.started))
+	}
+}
+
 func TestGate(t *testing.T) {
 	for name, tc := range map[string]struct {
 		at    Moment

@@ -63,6 +63,8 @@ type backoff struct {
 	recovered bool
 	// version is the consumer's version at the last step. It rises with each restart that an operator asks for.
 	version uint64
+	// loneExec is the id of the exec for which the worker was stopped at the last step, or 0.
+	loneExec uint64
 }
 
 func (b *backoff) noteFailure(now Time) {
@@ -76,10 +78,12 @@ func (b *backoff) noteFailure(now Time) {
 
 func (b *backoff) noteHealthyCopy() { b.recovered = true }
 
-// noteVersion ends the wait when an operator has asked for a restart: the operator has probably mended something.
-func (b *backoff) noteVersion(version uint64) {
-	if version != b.version {
+// noteOperator ends the wait when an operator has asked for a restart, or has the worker stopped for a command: the
+// operator has probably mended something.
+func (b *backoff) noteOperator(version, loneExec uint64) {
+	if version != b.version || loneExec != b.loneExec {
 		b.version = version
+		b.loneExec = loneExec
 		b.wait = 0
 		b.nextOfferAt = 0
 	}
@@ -174,7 +178,11 @@ func (o *offerer) follow(state *fsm.State) {
 	if !o.ownShards.IsZero() { // such a part is made anew after each failed start, which is no operator's restart
 		consumer = consumerOf(state, o.supervisor.ref)
 	}
-	o.backoff.noteVersion(consumer.Version)
+	var lone fsm.Exec
+	if b := state.Bot(o.ref.Bot); b != nil {
+		lone, _ = b.LoneExec()
+	}
+	o.backoff.noteOperator(consumer.Version, lone.ID)
 }
 
 // followOffer starts the offered copy when the replicated state says so, and notices when the offer is taken away.

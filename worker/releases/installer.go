@@ -46,7 +46,7 @@ var usualTimes = times{
 // reportTimeout bounds one proposal.
 const reportTimeout = 5 * time.Second
 
-// Installer keeps the current, the next and the previous release ready to run.
+// Installer keeps the current, the next and the previous release ready to run, and one that an exec names.
 type Installer struct {
 	o     Options
 	log   *zap.Logger
@@ -109,12 +109,13 @@ type view struct {
 	known                   bool
 	rev                     uint64                 // changes whenever the state's releases do
 	current, next, previous fsm.Release            // their IDs are 0 if there are none
+	ofExec                  fsm.Release            // that of an exec at this node for which the worker is stopped
 	installs                map[uint64]fsm.Install // this node's last reports, by the release's number
 }
 
 // folders returns the folders of the releases that may run soon. Any other release is installed again before it runs.
 func (v *view) folders() []string {
-	return []string{folderOf(&v.current), folderOf(&v.next), folderOf(&v.previous)}
+	return []string{folderOf(&v.current), folderOf(&v.next), folderOf(&v.previous), folderOf(&v.ofExec)}
 }
 
 func (in *Installer) view() (v view) {
@@ -128,6 +129,9 @@ func (in *Installer) view() (v view) {
 		v.current, _ = rs.Get(rs.Current)
 		v.next, _ = rs.Get(rs.Next)
 		v.previous, _ = rs.Get(rs.Previous)
+		if e, _ := b.LoneExec(); e.Node == self {
+			v.ofExec, _ = rs.Get(e.Release)
+		}
 	})
 	return v
 }
@@ -145,7 +149,7 @@ func (in *Installer) withBot(f func(*fsm.Bot)) {
 // returns whether it should be called again soon, even if nothing changes.
 func (in *Installer) step(ctx context.Context, v *view) (pending bool) {
 	for id, j := range in.jobs {
-		if id != v.current.ID && id != v.next.ID && id != v.previous.ID {
+		if id != v.current.ID && id != v.next.ID && id != v.previous.ID && id != v.ofExec.ID {
 			j.cancel()
 		}
 		if j.running.Load() {
@@ -157,6 +161,7 @@ func (in *Installer) step(ctx context.Context, v *view) (pending bool) {
 	}
 	in.want(ctx, v, &v.current)
 	in.want(ctx, v, &v.next)
+	in.want(ctx, v, &v.ofExec)
 	// The previous release waits for the current one: it is less urgent, and may then reuse the dependencies.
 	if j := in.jobs[v.current.ID]; j == nil || !j.running.Load() {
 		in.want(ctx, v, &v.previous)

@@ -249,3 +249,17 @@ func TestACopyKnowsItsSecrets(t *testing.T) {
 		t.Error("a crash may quote .env")
 	}
 }
+
+func TestTheReleaseOfAnExecIsInstalledAgain(t *testing.T) {
+	b := newBed(t)
+	first := b.deploy(bot, counted)
+	b.deploy(files{"bot.js": "two"}, plain)
+	b.deploy(files{"bot.js": "three"}, plain)
+	wait.Until(t, "release 1 is deleted", func() bool { return !exists(first) })
+	exec := fsm.ExecRef{Bot: "b", ID: 7, Node: b.node.Self()}
+	b.node.Must(b, &fsm.ExecInRelease{ExecRef: exec, Release: 1})
+	b.expect(b.place(1).Dir, bot)
+	b.expect(b.home, files{"builds": "xx"})
+	b.node.Must(b, &fsm.EndExec{ExecRef: exec})
+	wait.Until(t, "release 1 is deleted again", func() bool { return !exists(first) })
+}
