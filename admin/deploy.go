@@ -103,10 +103,8 @@ func (r releaseRoutes) deploy(q *request) error {
 					return had.Number, nil
 				}
 			}
-			if !q.URL.Query().Has("migrate") {
-				if err := deployphase.CheckWithoutMigration(describeRelease(&had, false)); err != nil {
-					return 0, err
-				}
+			if err := q.checkMigration(&had); err != nil {
+				return 0, err
 			}
 			current, _ = b.Releases.Get(b.Releases.Current)
 			q.inherit(&cmd.Release, &had, &current)
@@ -126,6 +124,20 @@ func (r releaseRoutes) deploy(q *request) error {
 	}
 	r.log.Info("release stored", zap.Uint64("release", number), zap.String("by", info.By))
 	return q.json(wire.Uploaded{Number: number})
+}
+
+// checkMigration refuses a deploy that says nothing about a migration, if the newest release's hasn't succeeded. After
+// a failed migration it leaves that to the command line: version 0.2 checks that case itself, and sends no parameter
+// when its user has chosen to go on without a migration.
+func (q *request) checkMigration(newest *fsm.Release) error {
+	if q.URL.Query().Has("migrate") || newest.State == fsm.ReleaseMigrationFailed {
+		return nil
+	}
+	err := deployphase.CheckWithoutMigration(describeRelease(newest, false))
+	if hint := errs.Hint(err); hint != "" {
+		return errs.WithHint(err, hint+"; with botnode 0.2 on your computer, use --migrate true for that")
+	}
+	return err
 }
 
 func (q *request) deployWait() (fsm.WaitLimit, error) {

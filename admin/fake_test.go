@@ -315,15 +315,15 @@ func (f *fake) RestoreSnapshot(_ context.Context, from io.Reader, o api.RestoreO
 func (f *fake) OlderBackupKeys() []string { return nil }
 
 func (f *fake) WriteBackup(_ io.Writer, occasion string) error {
-	return f.called("snapshot for " + occasion)
+	return f.called("snapshot for %s", occasion)
 }
 
 func (f *fake) KeepBackup(_ context.Context, occasion string) (api.Backup, error) {
-	return api.Backup{Name: "kept"}, f.called("keep for " + occasion)
+	return api.Backup{Name: "kept"}, f.called("keep for %s", occasion)
 }
 
 func (f *fake) NoteDownload(_ context.Context, name string) error {
-	return f.called("downloaded " + name)
+	return f.called("downloaded %s", name)
 }
 
 func (f *fake) ListBackups(context.Context) (api.BackupList, error) {
@@ -331,7 +331,7 @@ func (f *fake) ListBackups(context.Context) (api.BackupList, error) {
 }
 
 func (f *fake) CopyBackup(_ context.Context, name string, _ io.Writer) error {
-	return f.called("copy " + name)
+	return f.called("copy %s", name)
 }
 
 func (f *fake) SaveSnapshot(_ context.Context, w io.Writer) error {

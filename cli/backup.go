@@ -132,7 +132,7 @@ func (a *caller) confirm(what, word string) error {
 		return unconfirmed // no user: /dev/null looks like a terminal
 	}
 	if strings.TrimSpace(line) != word {
-		return fmt.Errorf("%w: not confirmed; nothing was changed", errs.ErrRefused)
+		return fmt.Errorf("%w: not confirmed, since the answer wasn't %q; nothing was changed", errs.ErrRefused, word)
 	}
 	return nil
 }

@@ -64,7 +64,7 @@ func (a backupCommands) inspect() *cobra.Command {
 				defer release()
 			}
 		}
-		if _, missing := os.Stat(args[0]); missing != nil && !backupfile.IsName(args[0]) {
+		if _, missing := os.Stat(args[0]); missing != nil && !isListedName(args[0]) {
 			return missing
 		} else if missing != nil && err != nil { // a file needs no cluster
 			return err

@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/backupfile"
 	"github.com/botnode/botnode/internal/errs"
 )
 
@@ -91,7 +90,7 @@ func (a backupCommands) get() *cobra.Command {
 	out := c.Flags().String("out", "", "the `FILE` to create (default: the backup's file name)")
 	force := forceFlag(c)
 	return a.remote(c, 0, func(ctx context.Context, client *api.Client, args []string) error {
-		if !backupfile.IsName(args[0]) && !isSavedName(args[0]) {
+		if !isListedName(args[0]) {
 			return errs.WithHint(usagef("%q is not the name of a backup", args[0]),
 				"`botnode backup list` shows the backups")
 		}

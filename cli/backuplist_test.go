@@ -96,6 +96,26 @@ func (c cluster) saveHere(id string, secrets *project.Secrets, occasion string) 
 	return backupfile.ShortName(h.FileName())
 }
 
+func TestTryingRestoresDropsNoOtherBackup(t *testing.T) {
+	onCluster(t, func(t *testing.T, c cluster) {
+		c.found()
+		secrets := c.inProject(t)
+		save := func(occasion string) string {
+			c.run("joe", "kv put k v", 0) // each backup gets an index of its own
+			return c.saveHere("joe", secrets, occasion)
+		}
+		needed := []string{save(api.OccasionDeploy), save(api.OccasionBeforeRestore)}
+		firstTry := save(api.OccasionRestore)
+		for range 3 {
+			save(api.OccasionRestore)
+			save(api.OccasionRollback)
+		}
+		if list := c.run("joe", "backup list", 0, needed...); strings.Contains(list, firstTry) {
+			t.Errorf("more than five backups of restores are kept:\n%s", list)
+		}
+	})
+}
+
 func TestBackupsOfAllNodesAreListedAndFetched(t *testing.T) {
 	onCluster(t, func(t *testing.T, c cluster) {
 		c.withBackups()

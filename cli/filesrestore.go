@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"slices"
 	"time"
 
@@ -27,8 +26,8 @@ const shownChanges = 20
 func (a fileCommands) restore() *cobra.Command {
 	c := &cobra.Command{
 		Use: "restore NAME|TIME [PATH]", Short: "Put back the replicated files, or one of them, as they were earlier",
-		Args: func(c *cobra.Command, args []string) error {
-			if len(args) == 0 || len(args) > 2 {
+		Args: func(_ *cobra.Command, args []string) error {
+			if n := len(joinDateAndTime(args)); n == 0 || n > 2 {
 				return errs.WithHint(usagef("expected a backup's NAME or a TIME, and at most one PATH"), hintBackupList)
 			}
 			return nil
@@ -49,7 +48,7 @@ func (a fileCommands) restore() *cobra.Command {
 		asker := *a.caller
 		asker.printer = n.printer // keeps the plan and the prompt out of --json
 		r := &filesRestore{caller: &asker, node: n}
-		if err := r.plan(ctx, args, *keyFile); err != nil {
+		if err := r.plan(ctx, joinDateAndTime(args), *keyFile); err != nil {
 			return nil, err
 		}
 		if len(r.changes) == 0 {
@@ -80,7 +79,9 @@ type filesRestore struct {
 	put     fileset.Set // what is sent
 	links   []string    // the symbolic links of from that the cluster lacks, and that no put can carry
 	changes []fileChange
-	undo    string // the name of the saved files that undo the restore
+	// toldMigration is the newest release whose migration the user has been warned of.
+	toldMigration uint64
+	undo          string // the name of the saved files that undo the restore
 }
 
 // fileChange is a file that a restore adds, replaces or removes. A size is nil where there is no such file.
@@ -120,13 +121,9 @@ func (r *filesRestore) plan(ctx context.Context, args []string, keyFile string) 
 		wanted = []string{path}
 	}
 	sources := r.backupSources(&r.node.client, keyFile)
-	name := args[0]
-	if _, noFile := os.Lstat(name); noFile != nil {
-		if at, isTime := parsePastTime(name); isTime {
-			if name, err = sources.newestBefore(ctx, at, wanted); err != nil {
-				return err
-			}
-		}
+	name, err := sources.nameOf(ctx, args[0], wanted)
+	if err != nil {
+		return err
 	}
 	if r.from, err = sources.openFiles(ctx, name); err != nil {
 		return err
@@ -137,6 +134,18 @@ func (r *filesRestore) plan(ctx context.Context, args []string, keyFile string) 
 		return errs.WithHint(err, "`botnode files list --backup "+name+"` shows its files")
 	}
 	r.compare()
+	return r.checkReplicated()
+}
+
+// checkReplicated refuses to replace files of which only a node's disk has the present version.
+func (r *filesRestore) checkReplicated() error {
+	for _, c := range r.changes {
+		if !fileset.Covers(r.now.Paths, c.Path) || fileset.Covers(r.now.NewPaths, c.Path) {
+			err := fmt.Errorf("%w: %s isn't replicated now, so its present version can't be saved",
+				errs.ErrRefused, c.Path)
+			return errs.WithHint(err, "first run `botnode files add "+c.Path+"`")
+		}
+	}
 	return nil
 }
 
@@ -212,7 +221,7 @@ func (r *filesRestore) show(ctx context.Context) {
 	if more := len(r.changes) - shownChanges; more > 0 {
 		r.printf("and %d more, which --dry-run --json lists\n", more)
 	}
-	r.printf("\n")
+	r.printf("to look into one first, run `botnode files get PATH --backup %s --out FILE`\n\n", visible(r.from.name))
 	if why := r.from.list.Unreplicated; why != "" {
 		r.warnf("these files are older than the backup, because they weren't being replicated: %s\n", visible(why))
 	}
@@ -251,8 +260,9 @@ func (r *filesRestore) warnOfMigrations(ctx context.Context) {
 	if err != nil {
 		r.warnf("can't tell whether a migration has run since: %s\n", visible(err.Error()))
 	}
+	known := max(r.from.lastMigration, r.toldMigration)
 	for _, release := range list.Releases {
-		if release.Migration != api.MigrationDone || release.Number <= r.from.lastMigration {
+		if release.Migration != api.MigrationDone || release.Number <= known {
 			continue
 		}
 		cure := "give --migrate again when you deploy that code"
@@ -260,6 +270,7 @@ func (r *filesRestore) warnOfMigrations(ctx context.Context) {
 			cure = "the code stays; if it needs the migration, go on with `botnode rollback`, or deploy with --migrate"
 		}
 		r.warnf("these files are from before the migration of release %d: %s\n", release.Number, cure)
+		r.toldMigration = max(r.toldMigration, release.Number)
 	}
 }
 
@@ -278,9 +289,10 @@ func (r *filesRestore) run(ctx context.Context) error {
 	if r.undo = savedByLastPut(&now); r.undo != "" {
 		r.printf("to undo this within 7 days, run `botnode files restore %s`\n", visible(r.undo))
 	}
+	r.warnOfMigrations(ctx) // one may have run since the plan was shown
 	if r.now, err = awaitWorkerAfterPut(ctx, n, &r.now, now); err != nil {
 		return err
 	}
-	r.backUpProject(ctx, &n.client, n.printer, api.OccasionFiles)
+	r.backUpProject(ctx, &n.client, n.printer, api.OccasionRestore)
 	return nil
 }

@@ -71,6 +71,9 @@ func TestFilesRestoreAndItsUndo(t *testing.T) {
 		b.run("forget --user 1586140739522265089 --yes", 0)
 
 		b.run("files restore", 2, "botnode backup list")
+		b.run("restore saved-1", 2, "`botnode files restore`")
+		b.run("files restore yesterday", 2, "no time such as 2h", "botnode backup list")
+		b.run("files restore 1999-01-01 10:30 data", 1, "there is no backup")
 		b.run("files restore saved-9", 1, `saved files "saved-9"`, "botnode backup list")
 		b.run("files restore "+backup+" other", 1, "has no file of other", "files list --backup")
 		b.run("files restore "+backup, 2, `, \d+ s ago`, `data/bot.db +4 B +8 B\n`, `data/bot.db-wal +1 B +no file\n`,
@@ -90,7 +93,10 @@ func TestFilesRestoreAndItsUndo(t *testing.T) {
 		b.run("backup list", 0, `saved-3 .* data before .files restore.`, `saved-1 .* 5 B +data/bot.db before`)
 		b.run("files get data/.env --backup saved-3 --out -", 0, "^KEY=new$")
 		b.run("backup get saved-3", 2, "is no backup", "botnode files restore saved-3")
-		b.run("files restore --dry-run 5s", 0, "saved-3 is from")
+		b.run("backup inspect saved-3", 2, "is no backup")
+		b.run("files restore --dry-run 5s", 0, "saved-3 is from", "files get PATH --backup saved-3")
+		b.run("files restore --dry-run "+time.Now().Format(time.DateTime), 0, "saved-3 is from")
+		b.run("files restore --dry-run "+time.Now().Format(time.TimeOnly)+" data/.env", 0, "saved-3 is from")
 		b.run("files restore --dry-run 2d", 1, "the oldest is saved-3") // the others have only one file
 		b.run("files restore --dry-run 2d data/bot.db", 1, "the oldest is saved-1")
 
@@ -131,6 +137,10 @@ func TestFilesRestoreNeedsTheNodesConsent(t *testing.T) {
 		b.run("files restore --yes "+backup, 1, `node joe doesn't accept "bot.js"`, "--accept-deploys")
 		b.during(b.restartsForPut(1), "files restore --yes "+backup+" data", 0)
 		b.hasFiles("bot.js", "new", "data/a", "old")
+
+		b.commit(&fsm.ChangePaths{Bot: DefaultBot, Old: []string{"bot.js", "data"}, New: []string{"bot.js"}})
+		b.end(2, fsm.CopyGone, "")
+		b.run("files restore --yes "+backup+" data", 1, "data/a isn't replicated now", "botnode files add data/a")
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/admin/filelist"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/backupfile"
 	"github.com/botnode/botnode/internal/errs"
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/filetar"
@@ -57,6 +59,9 @@ func isSavedName(name string) bool {
 	_, err := os.Lstat(name)
 	return err != nil && strings.HasPrefix(name, api.SavedPrefix)
 }
+
+// isListedName reports whether an argument has the form of a name in `botnode backup list`.
+func isListedName(name string) bool { return isSavedName(name) || backupfile.IsName(name) }
 
 func botOfBackup(s *fsm.State, name string) (*fsm.Bot, error) {
 	names := s.BotNames()
@@ -148,10 +153,17 @@ func savedFilesText(saved *api.SavedFiles) string {
 	return fmt.Sprintf("%s before `files %s`", what, saved.Cause)
 }
 
-// parsePastTime reads an age such as 2h, or a time such as "2026-03-01 14:30" in this computer's zone.
+// parsePastTime reads an age such as 2h, or a time in this computer's zone, such as "2026-03-01 14:30" or 14:30.
 func parsePastTime(text string) (at time.Time, ok bool) {
+	now := time.Now()
 	if age, err := userinput.Duration(strings.TrimSuffix(text, " ago")); err == nil && age > 0 {
-		return time.Now().Add(-age), true
+		return now.Add(-age), true
+	}
+	if clockTime.MatchString(text) {
+		if at, ok = parsePastTime(now.Format(time.DateOnly) + " " + text); at.After(now.Add(time.Second)) {
+			at = at.AddDate(0, 0, -1)
+		}
+		return at, ok
 	}
 	for _, layout := range []string{time.RFC3339, time.DateTime, "2006-01-02 15:04", time.DateOnly} {
 		if at, err := time.ParseInLocation(layout, text, time.Local); err == nil {
@@ -160,6 +172,29 @@ func parsePastTime(text string) (at time.Time, ok bool) {
 		}
 	}
 	return time.Time{}, false
+}
+
+var clockTime = regexp.MustCompile(`^\d\d?:\d\d(:\d\d)?$`)
+
+// joinDateAndTime makes one argument of a date and a time that were copied from the list without quotes.
+func joinDateAndTime(args []string) []string {
+	if len(args) < 2 || !clockTime.MatchString(args[1]) {
+		return args
+	}
+	return slices.Concat([]string{args[0] + " " + args[1]}, args[2:])
+}
+
+// nameOf returns what openFiles takes for an argument, which may also be a time. paths are those that are wanted.
+func (s *backupSources) nameOf(ctx context.Context, arg string, paths []string) (string, error) {
+	if _, err := os.Lstat(arg); err == nil || isListedName(arg) {
+		return arg, nil
+	}
+	at, isTime := parsePastTime(arg)
+	if !isTime {
+		err := usagef("%q is no name of a backup, no file, and no time such as 2h or \"2026-03-01 14:30\"", arg)
+		return "", errs.WithHint(err, hintBackupList)
+	}
+	return s.newestBefore(ctx, at, paths)
 }
 
 // newestBefore returns the name of the newest version that isn't newer than a time, and has all of some paths.

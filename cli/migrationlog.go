@@ -59,16 +59,17 @@ func (r *rollout) warnOfMigration(flag, command string) {
 }
 
 // warnOfMigratedFiles says that the release which is to run finds the data as a newer release's migration has left it.
-func (r *rollout) warnOfMigratedFiles(toRun uint64) {
+// It names only the releases that are being left now: the owner may have undone an earlier failure's migration since.
+func (r *rollout) warnOfMigratedFiles(isLeft func(api.Release) bool) {
 	for _, release := range r.list.Releases {
-		if release.Number <= toRun || release.Migration != api.MigrationDone {
+		if !isLeft(release) || release.Migration != api.MigrationDone {
 			continue
 		}
-		r.warnf("the migration of release %d isn't undone; `botnode exec --release %[1]d -- COMMAND` can run "+
-			"its reverse\n", release.Number)
+		r.warnf("the migration of release %d isn't undone by going back. If you haven't undone it yourself, "+
+			"`botnode exec --release %[1]d -- COMMAND` can run its reverse\n", release.Number)
 		if release.SavedFiles != "" {
-			r.warnf("`botnode files restore %s` puts back the files from just before that migration\n",
-				visible(release.SavedFiles))
+			r.warnf("or `botnode files restore %s` puts back the files from just before that migration, "+
+				"without what the bot has written since\n", visible(release.SavedFiles))
 		}
 	}
 }

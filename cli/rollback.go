@@ -41,7 +41,10 @@ func (a deployCommands) rollback() *cobra.Command {
 			r.printf("the deploy is cancelled, and the bot doesn't run until another succeeds\n")
 			return rolloutResult{Current: r.list.Current, Worker: r.list.Worker}, err
 		}
-		r.warnOfMigratedFiles(r.number)
+		r.warnOfMigratedFiles(func(release api.Release) bool {
+			servedLast := release.Number == r.list.Current || hasServed(release) && !release.WasRolledBack
+			return release.Number > r.number && servedLast
+		})
 		r.tellOfEarlierCommand()
 		result, err := r.follow(ctx, 0)
 		if err == nil {

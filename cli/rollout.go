@@ -232,9 +232,7 @@ func (r *rollout) failure(ctx context.Context) error {
 	// After a timeout, the text says what is missing.
 	_ = r.until(ctx, func() bool { return r.list.Phase != api.PhaseRecovering })
 	now := r.release()
-	if now.Migration == api.MigrationDone {
-		r.warnOfMigratedFiles(now.Number - 1)
-	}
+	r.warnOfMigratedFiles(func(release api.Release) bool { return release.Number == now.Number })
 	text := fmt.Sprintf("%s %s: %s\n%s", releaseTitle(now), failure.what, now.Why, servingText(&r.list))
 	return errs.WithHint(codedError{errors.New(text), cmp.Or(failure.code, errs.ExitFailed)},
 		cmp.Or(r.missedHint(), failure.hint))

@@ -55,6 +55,10 @@ func unknownCommandError(cmd *cobra.Command, word string) error {
 	if ours := pm2Commands[word]; ours != "" && !cmd.HasParent() {
 		return usagef("unknown command %q for %q: %s", word, cmd.CommandPath(), ours)
 	}
+	if word == "restore" && !cmd.HasParent() {
+		return usagef("unknown command %q for %q: `botnode files restore` puts back the bot's files, "+
+			"and `botnode backup restore` the whole state", word, cmd.CommandPath())
+	}
 	if near := suggestCommand(cmd, word); near != "" {
 		return usagef("unknown command %q for %q: did you mean %q?", word, cmd.CommandPath(), near)
 	}

@@ -263,7 +263,10 @@ func (b *Bot) renewConsumers() {
 	}
 	for _, c := range sortedValues(b.consumers.byName) {
 		if from := c.Watermark(); c.Begun && from < b.LastPos && !c.dropsEvents() {
-			c.Lost += uint64(len(c.Open)) + b.LastPos - c.Read
+			c.Lost += uint64(len(c.Open))
+			for range b.RetainedFrom(c.Read + 1) { // LastPos may be far ahead of the events, after a Transplant
+				c.Lost++
+			}
 			at := b.consumers.checkpoints[len(b.consumers.checkpoints)-1].at
 			b.recordGap(consumerGap(from, b.LastPos, at))
 		}

@@ -80,6 +80,17 @@ func (w *Worker) saveFiles(s *State, saved SavedFiles) {
 	}
 }
 
+// keepSavedOf gives a backup's files the saved files of the cluster that it is restored into, if that has saved any.
+// So a restore destroys no copy, and no name or number of a put comes to mean something else.
+func (f *Files) keepSavedOf(now *Files) {
+	if now.LastSaved == 0 {
+		return
+	}
+	f.Saved = now.Saved
+	f.LastSaved = max(f.LastSaved, now.LastSaved)
+	f.PutRev = max(f.PutRev, now.PutRev)
+}
+
 func (saved *SavedFiles) hasExpired(now int64) bool {
 	return saved.At != 0 && saved.At < now-SavedFilesMS
 }

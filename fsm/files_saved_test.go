@@ -211,3 +211,51 @@ func TestMigrationEndsTheTrialOfTheReleaseBefore(t *testing.T) {
 		t.Error("crashes on the migrated files would roll release 1 back too")
 	}
 }
+
+func TestNoPutDuringAMigration(t *testing.T) {
+	b := migrationBench(t)
+	b.wantCode(Refused, b.parts(ToPut, firstFiles)[0])
+	b.must(&EndExec{b.migration(), ""})
+	b.wantFiles(halfMigrated)
+}
+
+func TestSnapshotStoresWhatSavedFilesShareOnce(t *testing.T) {
+	b := idleFilesBench(t)
+	const size = 1 << 20
+	large := randomFile(t, 1, size)
+	for i := range 6 {
+		b.put(large.With(fileset.Changes{"data/b": filesOf("data/b", fmt.Sprint(i)).Get("data/b")}), "data")
+		b.put(filesOf("data/b", "between"))
+	}
+	b.put(randomFile(t, 2, size), "data")
+	if got := b.throughSnapshot(); got > 2*size+size/10 {
+		t.Errorf("two versions of %d bytes take %d", size, got)
+	}
+}
+
+func TestRestoreOfABackupKeepsTheSavedFiles(t *testing.T) {
+	backup, now := idleFilesBench(t), idleFilesBench(t)
+	backup.put(filesOf("data/b", "x"))
+	fresh := idleFilesBench(t)
+	backup.state.Transplant(fresh.state)
+	backup.wantSaved(1, SavedForPut, filesOf("data/b", "3"))
+
+	now.put(filesOf("data/b", "y"))
+	now.put(filesOf("data/b", "z"))
+	backup.state.Transplant(now.state)
+	backup.wantSaved(2, SavedForPut, filesOf("data/b", "y"))
+	backup.put(filesOf("data/b", "after"))
+	backup.wantSaved(3, SavedForPut, filesOf("data/b", "x"))
+}
+
+func TestRestoreCountsOnlyTheBackupsUnfinishedEventsAsLost(t *testing.T) {
+	backup, now := execBench(t), execBench(t)
+	now.bot().LastPos += renewalSkip // an earlier restore
+	backup.state.Transplant(now.state)
+	before := backup.worker()
+	unfinished := uint64(len(slices.Collect(backup.bot().RetainedFrom(before.Watermark() + 1))))
+	backup.must(&Renew{Generation: 9})
+	if lost := backup.worker().Lost; lost != unfinished {
+		t.Errorf("%d events count as lost, of %d", lost, unfinished)
+	}
+}

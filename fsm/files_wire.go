@@ -196,34 +196,52 @@ func (s *State) decodeFiles(r *reader) {
 	}
 }
 
-// setWithBase is a set of files, and the set from which a snapshot stores it as a difference.
-type setWithBase[Set any] struct{ set, base Set }
-
-// snapshotSets lists the sets of files that a snapshot has sections for. A set's base comes before it in the list.
-func (w *Worker) snapshotSets() (all []setWithBase[*fileset.Set]) {
-	base := new(fileset.Set)
-	for _, set := range append(w.fileSets(), &w.filesBeforeMigration) {
-		all = append(all, setWithBase[*fileset.Set]{set, base})
-		base = set
-	}
-	for i := range w.Files.Saved {
-		all = append(all, setWithBase[*fileset.Set]{&w.Files.Saved[i].Set, &w.Files.Set})
+// snapshotSets lists the sets of files that a snapshot has sections for. The saved files come last, the newest first.
+func (w *Worker) snapshotSets() []*fileset.Set {
+	all := append(w.fileSets(), &w.filesBeforeMigration)
+	for i := range slices.Backward(w.Files.Saved) {
+		all = append(all, &w.Files.Saved[i].Set)
 	}
 	return all
 }
 
-func (w *Worker) captureFiles() (sets []setWithBase[fileset.Set]) {
-	for _, s := range w.snapshotSets() {
-		sets = append(sets, setWithBase[fileset.Set]{*s.set, *s.base})
+// filesCapture is a copy of a worker's snapshotSets.
+type filesCapture struct {
+	sets       []fileset.Set
+	firstSaved int // the index of the newest saved files
+}
+
+func (w *Worker) captureFiles() (c filesCapture) {
+	for _, set := range w.snapshotSets() {
+		c.sets = append(c.sets, *set)
 	}
-	return sets
+	c.firstSaved = len(c.sets) - len(w.Files.Saved)
+	return c
+}
+
+// base returns the set from which a snapshot stores set i as a difference. It depends only on the sets before i. For
+// saved files it has the next newer version of each file, so that what several versions share is stored once.
+func (c filesCapture) base(i int) fileset.Set {
+	switch {
+	case i == 0:
+		return fileset.Set{}
+	case i < c.firstSaved:
+		return c.sets[i-1]
+	}
+	newer := fileset.Changes{}
+	for _, saved := range c.sets[c.firstSaved:i] {
+		for f := range saved.All() {
+			newer[f.Path] = f
+		}
+	}
+	return c.sets[0].With(newer)
 }
 
 // writeFiles writes a snapshot section for each set that isn't empty. The section has the bot's name, the set's index
 // in snapshotSets, and the set's patches.
 func (b *botCapture) writeFiles(w *sectionWriter) {
-	for i, s := range b.files {
-		if s.set.Len() == 0 {
+	for i, set := range b.files.sets {
+		if set.Len() == 0 {
 			continue
 		}
 		w.section(sectionFiles)
@@ -231,7 +249,7 @@ func (b *botCapture) writeFiles(w *sectionWriter) {
 			e.string(b.name)
 			e.uint(uint64(i))
 		})
-		for patch := range fileset.Diff(s.base, s.set) {
+		for patch := range fileset.Diff(b.files.base(i), set) {
 			w.chunk(patch)
 		}
 		w.end()
@@ -248,11 +266,12 @@ func (l *loader) files() {
 		l.fail("a worker's files refer to an unknown bot or release")
 		return
 	}
-	s := b.snapshotSets()[i]
-	*s.set = *s.base
+	base := b.captureFiles().base(int(i))
+	set := b.snapshotSets()[i]
+	*set = base
 	for patch := l.borrow(); patch != nil; patch = l.borrow() {
 		var err error
-		if *s.set, err = fileset.ApplyWithin(*s.base, *s.set, patch, l.meter.count); err != nil {
+		if *set, err = fileset.ApplyWithin(base, *set, patch, l.meter.count); err != nil {
 			l.fail("files: " + err.Error())
 			return
 		}

@@ -194,6 +194,8 @@ func (c *WriteFiles) finish(s *State, b *Bot, set fileset.Set) Result {
 	case c.To == ToRelease:
 		release := Release{ID: c.ID, ReleaseInfo: c.Release, Set: set, Migration: Migration{Command: c.Migrate}}
 		return b.addRelease(s, release, c.Wait)
+	case c.To == ToPut && s.hasRules(rulesSavedFiles) && b.isMigrating(): // it would undo the migration unnoticed
+		return refused("a migration is using the files; try again when it has ended, or end it with `botnode rollback`")
 	case c.To == ToPut && s.hasRules(rulesSavedFiles):
 		return f.addPut(set, c.Paths)
 	case c.To == ToPut:

@@ -4,7 +4,6 @@ import (
 	"maps"
 
 	"github.com/botnode/botnode/cache"
-	"github.com/botnode/botnode/internal/fileset"
 )
 
 // A snapshot is the magic and the format's version, then a compressed stream of sections. A section is an id,
@@ -73,7 +72,7 @@ type botCapture struct {
 	arrivals     []arrival
 	parts        parts
 	frozen       []*cache.Cache // see frozenCaches
-	files        []setWithBase[fileset.Set]
+	files        filesCapture
 	errors       botErrors
 }
 

@@ -8,6 +8,8 @@ type WorkerRelease struct {
 	Commit string `json:"commit,omitempty"` // git's
 	State  string `json:"state"`            // as in the list of releases
 	Why    string `json:"why,omitempty"`    // where and how it has failed
+	// SavedFiles is the name of the files from just before the release's migration, while the cluster keeps them.
+	SavedFiles string `json:"saved_files,omitempty"`
 }
 
 // String returns the release's name, such as "release 7 (commit 3f2a9c1)".

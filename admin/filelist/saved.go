@@ -2,6 +2,7 @@ package filelist
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
@@ -61,7 +62,7 @@ func NoSavedFiles(name string) error {
 
 // SavedBeforeMigration returns the name of the files from before a release's migration, or "".
 func SavedBeforeMigration(f *fsm.Files, release uint64) string {
-	for _, saved := range f.Saved {
+	for _, saved := range slices.Backward(f.Saved) { // a release's number may repeat after a restore
 		if saved.Cause == fsm.SavedForMigration && saved.CauseNumber == release {
 			return savedName(&saved)
 		}

@@ -22,7 +22,7 @@ import (
 
 // This file has the backups leave the hosts: to this computer, and to S3.
 
-// keptBackups is how many backups of a cluster stay on this computer.
+// keptBackups is how many backups of each group of occasions stay on this computer: see groupOf.
 const keptBackups = 5
 
 // noteTimeout bounds NoteDownload.
@@ -93,13 +93,38 @@ func NoteDownload(ctx context.Context, client *api.Client, h backupfile.Header) 
 
 func removeOldBackups(dir, cluster string) {
 	old, _ := filepath.Glob(filepath.Join(dir, "incomplete-*")) // of runs that were killed
-	names := backupsIn(dir, cluster)
-	for _, name := range names[min(len(names), keptBackups):] {
-		old = append(old, filepath.Join(dir, name))
+	kept := map[string]int{}
+	for _, name := range backupsIn(dir, cluster) {
+		path := filepath.Join(dir, name)
+		group := groupOf(path)
+		if kept[group]++; kept[group] > keptBackups {
+			old = append(old, path)
+		}
 	}
 	for _, file := range old {
 		_ = os.Remove(file) // the next backup tries again
 	}
+}
+
+// groupOf returns the group in which a backup is counted. An owner who tries restores and rollbacks to get his data
+// back must not lose the copies that he has yet to try, nor the state from before his first try.
+func groupOf(path string) string {
+	f, err := os.Open(path) //nolint:gosec // the project's own file
+	if err != nil {
+		return ""
+	}
+	defer func() { _ = f.Close() }() // it was only read
+	r, err := backupfile.NewReader(f, nil)
+	if err != nil {
+		return ""
+	}
+	switch r.Header.Occasion {
+	case api.OccasionBeforeRestore:
+		return api.OccasionBeforeRestore
+	case api.OccasionRestore, api.OccasionRollback:
+		return api.OccasionRestore
+	}
+	return ""
 }
 
 // addKey adds a key to a file of keys. The old keys stay, because old backups need them.

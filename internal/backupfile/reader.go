@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 
 	"github.com/zeebo/xxh3"
 )
@@ -179,4 +180,16 @@ func (c *chunkReader) end() error {
 		return fmt.Errorf("%w: unexpected data after the end of the backup", ErrDamaged)
 	}
 	return io.EOF
+}
+
+// IsBackup reports whether the file at a path begins as a backup does.
+func IsBackup(path string) bool {
+	f, err := os.Open(path) //nolint:gosec // the caller's own file
+	if err != nil {
+		return false
+	}
+	defer func() { _ = f.Close() }() // it was only read
+	lead := make([]byte, len(magic))
+	_, err = io.ReadFull(f, lead)
+	return err == nil && string(lead) == magic
 }

@@ -7,7 +7,9 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strings"
 
+	"github.com/botnode/botnode/internal/backupfile"
 	"github.com/botnode/botnode/internal/filekind"
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/textfile"
@@ -50,6 +52,8 @@ func (p *packer) excluded(name string, info fs.FileInfo) string {
 		return "it is not a regular file"
 	case os.SameFile(info, p.token), IsCredential(local, info):
 		return "it has a token or a key of the cluster"
+	case strings.HasSuffix(name, ".backup") && backupfile.IsBackup(local):
+		return "it is a backup of a cluster"
 	}
 	return ""
 }

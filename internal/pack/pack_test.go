@@ -75,6 +75,7 @@ func TestRelease(t *testing.T) {
 			"botnode-releases/x", "data/x", "bot.db", "bot.db-wal", "token", ".gitignore=!.env\n!joe",
 			"ops=" + trust.NewAdminToken("a.b").Text(),
 		}},
+		{name: "a fetched backup", files: []string{"a.backup=BNBACKUP\x01", "own.backup=text"}, want: "own.backup"},
 		{name: "BOM and CRLF", files: []string{".gitignore=\ufeffa\r\nb/\r", "a", "b/x", "c"}, want: "c"},
 		{name: "UTF-16", files: []string{".gitignore=\xff\xfea\x00\r\x00\n\x00#", "a", "c"}, want: "c"},
 		{name: "a parent's rules", dir: "x/bot", want: "b keep.key", files: []string{

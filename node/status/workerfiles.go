@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/admin/filelist"
 	"github.com/botnode/botnode/fsm"
 )
 
@@ -36,7 +37,10 @@ func describeRelease(b *fsm.Bot, number uint64) *api.WorkerRelease {
 	if !found {
 		return nil
 	}
-	return &api.WorkerRelease{Number: r.Number, Commit: r.Commit, State: r.State.String(), Why: r.Why}
+	return &api.WorkerRelease{
+		Number: r.Number, Commit: r.Commit, State: r.State.String(), Why: r.Why,
+		SavedFiles: filelist.SavedBeforeMigration(&b.Files, r.Number),
+	}
 }
 
 var obstacleCodes = map[fsm.ObstacleKind]string{

@@ -158,6 +158,10 @@ func (f *finder) failedDeploy(w *api.Worker) {
 			how = "failed in its migration"
 			hint = "`botnode logs` has its output; fix it, then run `botnode deploy --migrate COMMAND` again"
 		}
+		if r.SavedFiles != "" && w.State != api.WorkerActive {
+			hint = "its migration stays; if the older code can't start on the migrated data, run " +
+				"`botnode files restore " + r.SavedFiles + "`; otherwise " + hint
+		}
 		f.add("worker_rolled_back", hint,
 			"%s of bot %s %s, and was rolled back to %s: %s", r, w.Bot, how, codeName(w.Release), r.Why)
 	}
