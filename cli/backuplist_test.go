@@ -98,7 +98,7 @@ func (c cluster) saveHere(id string, secrets *project.Secrets, occasion string) 
 
 func TestTryingRestoresDropsNoOtherBackup(t *testing.T) {
 	onCluster(t, func(t *testing.T, c cluster) {
-		c.found()
+		c.found("--cluster-tls")
 		secrets := c.inProject(t)
 		save := func(occasion string) string {
 			c.run("joe", "kv put k v", 0) // each backup gets an index of its own

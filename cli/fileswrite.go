@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -118,8 +119,21 @@ func putFiles(ctx context.Context, n *anyNode, set fileset.Set, send putRequest)
 func awaitWorkerAfterPut(
 	ctx context.Context, n *anyNode, before *api.FileList, now api.FileList,
 ) (api.FileList, error) {
-	if before.Worker.Where != "" || now.Worker.Where != "" || now.Worker.Starting {
-		return awaitWorker(ctx, n, now.Worker.Crashes)
+	crashes := now.Worker.Crashes
+	starts := func(l *api.FileList) bool {
+		return l.Worker.Where != "" || l.Worker.Starting || l.Worker.Crashes > crashes
+	}
+	if before.Worker.Where == "" && crashes > 0 && !now.Worker.Stopped {
+		// The put has ended the pause between the starts of a crashing worker. But perhaps no node can start one.
+		giveUpAt := time.Now().Add(startingWait)
+		var err error
+		now, err = awaitFiles(ctx, n, func(l *api.FileList) bool { return starts(l) || time.Now().After(giveUpAt) })
+		if err != nil {
+			return now, err
+		}
+	}
+	if before.Worker.Where != "" || starts(&now) {
+		return awaitWorker(ctx, n, crashes)
 	}
 	n.printf("the worker isn't running, and gets the files at its next start\n")
 	return now, nil

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -232,6 +233,26 @@ func TestCommandThatStopsTheWorkerEndsItsBackoff(t *testing.T) {
 	r.run(0)
 	if meanwhile != 8 || len(r.started) != 9 {
 		t.Errorf("%d copies were started until the command's end, and %d just after it", meanwhile, len(r.started))
+	}
+}
+
+func TestPutOfFilesEndsTheBackoff(t *testing.T) {
+	r := newRig()
+	for i := range 8 {
+		r.run(lastBackoff)
+		r.exit(r.started[i])
+	}
+	r.run(time.Second)
+	before := len(r.started)
+	set := fileset.Set{}.With(fileset.Changes{"a": {Path: "a"}})
+	for part := range (&fsm.WriteFiles{Bot: rigWorker.Bot, To: fsm.ToPut, ID: 1}).Parts(fileset.Set{}, set) {
+		r.apply(part)
+	}
+	r.run(0)
+	offered := false
+	r.m.View(func(_ uint64, s *fsm.State) { offered = len(consumerOf(s, rigWorker).Copies) > 0 })
+	if before != 8 || !offered {
+		t.Errorf("%d copies were started before the put; another is offered: %t", before, offered)
 	}
 }
 

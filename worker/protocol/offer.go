@@ -61,10 +61,15 @@ type backoff struct {
 	wait time.Duration
 	// recovered means that a copy has run well since the last failure.
 	recovered bool
-	// version is the consumer's version at the last step. It rises with each restart that an operator asks for.
-	version uint64
-	// loneExec is the id of the exec for which the worker was stopped at the last step, or 0.
-	loneExec uint64
+	// operator is what operators had done at the last step.
+	operator operatorActions
+}
+
+// operatorActions changes whenever an operator does something that may mend a failing program.
+type operatorActions struct {
+	version  uint64 // of the consumer. It rises with each restart that an operator asks for
+	loneExec uint64 // the id of the exec for which the worker is stopped, or 0
+	lastPut  uint64 // the number of the last put or restore of files
 }
 
 func (b *backoff) noteFailure(now Time) {
@@ -78,12 +83,10 @@ func (b *backoff) noteFailure(now Time) {
 
 func (b *backoff) noteHealthyCopy() { b.recovered = true }
 
-// noteOperator ends the wait when an operator has asked for a restart, or has the worker stopped for a command: the
-// operator has probably mended something.
-func (b *backoff) noteOperator(version, loneExec uint64) {
-	if version != b.version || loneExec != b.loneExec {
-		b.version = version
-		b.loneExec = loneExec
+// noteOperator ends the wait when an operator has acted: the operator has probably mended something.
+func (b *backoff) noteOperator(actions operatorActions) {
+	if actions != b.operator {
+		b.operator = actions
 		b.wait = 0
 		b.nextOfferAt = 0
 	}
@@ -178,11 +181,13 @@ func (o *offerer) follow(state *fsm.State) {
 	if !o.ownShards.IsZero() { // such a part is made anew after each failed start, which is no operator's restart
 		consumer = consumerOf(state, o.supervisor.ref)
 	}
-	var lone fsm.Exec
+	actions := operatorActions{version: consumer.Version}
 	if b := state.Bot(o.ref.Bot); b != nil {
-		lone, _ = b.LoneExec()
+		lone, _ := b.LoneExec()
+		actions.loneExec = lone.ID
+		actions.lastPut = b.Files.PutRev
 	}
-	o.backoff.noteOperator(consumer.Version, lone.ID)
+	o.backoff.noteOperator(actions)
 }
 
 // followOffer starts the offered copy when the replicated state says so, and notices when the offer is taken away.
