@@ -130,9 +130,12 @@ func (r *run) oldBotHere(ctx context.Context) oldBot {
 	if runtime.GOOS != "linux" {
 		return oldBot{}
 	}
+	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	defer cancel()
 	text := script("rivals", "starters") + `rivals "$1"; starters`
 	cmd := exec.CommandContext(ctx, "sh", "-c", text, "sh", r.Command[len(r.Command)-1]) //nolint:gosec // it stays text
 	cmd.Stdin = strings.NewReader(r.mark())
+	cmd.WaitDelay = time.Second
 	out, _ := cmd.Output() // without a shell, nothing is found
 	return readOldBot(string(out))
 }

@@ -113,13 +113,21 @@ func (c *dataCopy) putCommand() string {
 		commands = []string{"old=$(mktemp -d)", c.tarCommand(folder, paths) + ` | tar -xf - -C "$old"`}
 	}
 	for _, name := range paths {
-		put := "botnode files put " + shellWord(name)
+		put := "botnode files put " + pathWord(name)
 		if isRemote {
 			put += ` --from "$old"/` + shellWord(name)
 		}
 		commands = append(commands, put)
 	}
 	return strings.Join(commands, " && ")
+}
+
+// pathWord is shellWord for a relative path, which must not be taken for an option.
+func pathWord(name string) string {
+	if strings.HasPrefix(name, "-") {
+		name = "./" + name
+	}
+	return shellWord(name)
 }
 
 // tarCommand returns a command that prints an archive of paths. scp would leave out the journal of a database, and

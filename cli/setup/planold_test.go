@@ -79,6 +79,8 @@ func TestThePlanOfAMove(t *testing.T) {
 			cure: asMe + "systemctl disable --now bot.service"},
 		{name: "a user's unit", changes: []change{lists("user starts bot.service")},
 			cure: asMe + "systemctl --user disable --now bot.service"},
+		{name: "a name like an option", changes: []change{lists("user starts -H.service")},
+			cure: asMe + "systemctl --user disable --now -- -H.service"},
 		{name: "a disabled unit", changes: []change{lists("system stopped bot.service")}},
 		{name: "on the host of --from", cure: asMe + "pm2 save --force", has: "reboot of old",
 			changes: []change{from("old:bot"), func(f *facts) { f.oldAtFrom = listed("saved starts bot") }}},
@@ -135,5 +137,14 @@ func TestThePlanOfAMove(t *testing.T) {
 				t.Errorf("the plan lacks %q: %s", tt.has, got)
 			}
 		})
+	}
+}
+
+func TestTheNameOfAFileBeginsNoLine(t *testing.T) {
+	var out strings.Builder
+	r := &run{Options: Options{Out: &out}}
+	r.printPlan(&plan{steps: []step{{text: "replicate a\n  cure: b.db"}}})
+	if strings.Contains(out.String(), "\n  cure") {
+		t.Error(out.String())
 	}
 }

@@ -195,4 +195,12 @@ func (r *run) close() {
 	r.backup.close()
 }
 
-func (r *run) printf(format string, args ...any) { _, _ = fmt.Fprintf(r.Out, format, args...) }
+// printf keeps each text in one line, or the name of a host's file could pass for a cure. Out escapes the rest.
+func (r *run) printf(format string, args ...any) {
+	for i, arg := range args {
+		if text, ok := arg.(string); ok {
+			args[i] = strings.ReplaceAll(text, "\n", `\n`)
+		}
+	}
+	_, _ = fmt.Fprintf(r.Out, format, args...)
+}

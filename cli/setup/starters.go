@@ -96,7 +96,7 @@ func (s starter) danger(where string) string {
 // next run finds the bot's folder by it.
 func (o *oldBot) cureOf(s starter, keep bool) string {
 	var commands []string
-	name := shellWord(s.name)
+	name := operand(s.name)
 	isLoaded := func(other starter) bool { return other.name == s.name }
 	isScheduled := func(other starter) bool { return isLoaded(other) && other.state == stateScheduled }
 	loaded := o.listBeside(s, pm2Daemon)
@@ -145,4 +145,12 @@ func shellWord(text string) string {
 		return text
 	}
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
+
+// operand is shellWord for the last word of a command, which must not be taken for an option.
+func operand(text string) string {
+	if strings.HasPrefix(text, "-") {
+		return "-- " + shellWord(text)
+	}
+	return shellWord(text)
 }

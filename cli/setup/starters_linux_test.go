@@ -1,12 +1,15 @@
 package setup
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 )
 
 // TestTheScriptFindsTheBot gives scripts/starters.sh the files of a host. @ stands for the folder that has them.
@@ -67,6 +70,16 @@ func TestTheScriptFindsTheBot(t *testing.T) {
 			files: files{"etc/b.service": "EnvironmentFile=-@/my bot/.env\nWorkingDirectory=@/plain\nExecStart=node b.js"},
 			want:  "user stopped b.service @/plain;",
 		},
+		"a name that systemd doesn't allow": {
+			files: files{"etc/b@.service": unit}, enabled: "b@x|g;s|y|y.service", want: "user stopped b@.service @/my bot;",
+		},
+		"an instance with a backslash": {
+			files:   files{"etc/b@.service": "WorkingDirectory=%h/js\nExecStart=node %i"},
+			enabled: `b@\1.service`, want: `user stopped b@.service @/js;user starts b@\1.service @/js;`,
+		},
+		"a file of variables that looks like an option": {
+			files: files{"etc/b.service": "EnvironmentFile=---version\nWorkingDirectory=@/plain\nExecStart=node b.js"},
+		},
 		"the node's own unit": {files: files{"etc/botnode.service": unit}, enabled: "botnode.service"},
 	} {
 		dir := folderWith(t, files{
@@ -93,5 +106,20 @@ func TestTheScriptFindsTheBot(t *testing.T) {
 		if got.String() != tt.want || strings.Contains(string(out), "secret") {
 			t.Errorf("%s: got %q, want %q, from:\n%s", name, got.String(), tt.want, out)
 		}
+	}
+}
+
+func TestAPipeAmongTheUnitsIsNotRead(t *testing.T) {
+	dir := t.TempDir()
+	if err := syscall.Mkfifo(dir+"/a.service", 0o600); err != nil {
+		t.Fatal(err)
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, "sh", "-c", script("rivals", "starters")+`units user me "$1" "$1"`, "sh", dir)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	if err := cmd.Run(); err != nil {
+		t.Error(err)
 	}
 }

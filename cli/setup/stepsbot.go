@@ -101,7 +101,7 @@ func (r *run) bringData(ctx context.Context, s step) error {
 		paths = slices.DeleteFunc(paths, func(name string) bool {
 			kept := slices.ContainsFunc(have.Files, func(f api.File) bool { return fileset.Within(f.Path, name) })
 			if kept {
-				r.printf("the cluster keeps its own %s; `botnode files put %[1]s` replaces it\n", name)
+				r.printf("the cluster keeps its own %s; `botnode files put %s` replaces it\n", name, pathWord(name))
 			}
 			return kept
 		})

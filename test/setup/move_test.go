@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/internal/testkit/sshlab"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
@@ -197,4 +198,29 @@ func TestMoveFromSystemd(t *testing.T) {
 	if s.oldBots(a) != "0" {
 		t.Error("systemd has started the old bot")
 	}
+}
+
+func TestAUsersFilesGetNoRightsOfRoot(t *testing.T) {
+	needsPM2(t)
+	s := newSite(t, 1).withPythonBot()
+	a := s.Servers[0]
+	s.withOldServer(a, 5)
+	// This process of root has pm2's title. The path of its program then leads to another file.
+	s.on(a, `printf 'import signal; print(1, flush=True); signal.pause()' >/root/wait.py; cp /usr/bin/python3 /root/program`)
+	daemon, err := testproc.Start(a.Command(testproc.Options{
+		Path: "bash", Args: []string{"-c", "echo $$ >/home/guest/pid; PYTHONHOME=/usr exec -a PM2 /root/program /root/wait.py"},
+		Log: filepath.Join(t.TempDir(), "log"),
+	}))
+	must(t, err)
+	t.Cleanup(daemon.Close)
+	wait.Until(t, "the process runs", func() bool { return daemon.Logged("1") })
+	s.on(a, `rm /root/program; printf '#!/bin/sh\ntouch /root/ran' >/root/program; chmod +x /root/program`)
+	s.as("guest@a", `mkdir .pm2; cat pid >.pm2/pm2.pid; ln -s /root/wait.py 'my bot/data/link'; `+
+		`python3 -c 'import socket; socket.socket(socket.AF_UNIX).bind(".pm2/rpc.sock")'`)
+	s.on(a, "chmod 600 /root/wait.py")
+	s.run(1, s.firstSetup("--from 'root@a:"+oldFolder+"' root@a"+python), "a link leads to /root/wait.py")
+	s.on(a, "test ! -e /root/ran")
+
+	s.as("root@a", "cd '"+oldFolder+"'; echo 'setInterval(() => {}, 1000)' >own.js; pm2 start own.js --silent")
+	s.run(1, s.firstSetup("root@a"+python), "as root, and run: pm2 stop own && pm2 save") // root's daemon is still asked
 }

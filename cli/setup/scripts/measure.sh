@@ -14,11 +14,14 @@ is_real() {
 for path; do
 	place=.
 	for visit in botnode-releases/*/*/moved.json; do
+		case $visit in
+		*[[:cntrl:]]*) continue ;; # the bot may have made that folder, and a line break would name another
+		esac
 		if ! is_real "./$path" && is_real "${visit%/*}/app/$path"; then
 			place=${visit%/*}/app
 		fi
 	done
-	echo "place $place"
+	printf 'place %s\n' "$place"
 	# A program that only reads a database makes its -shm, and an empty -wal.
 	find -L "$place/$path" "$place/$path-wal" "$place/$path-journal" ! -name '*-shm' ! \( -name '*-wal' -empty \) \
 		-printf 'entry %y %s %Ts\n' 2>/dev/null

@@ -64,7 +64,7 @@ bot_folder() {
 
 is_bot_folder() {
 	if [ -n "$old_folder" ]; then
-		case $(readlink -f "$1")/ in
+		case $(readlink -f -- "$1")/ in
 		"$old_folder"/*) return 0 ;;
 		esac
 	fi
@@ -76,5 +76,5 @@ has_settings() {
 }
 
 has_mark() {
-	[ -n "$mark" ] && printf '%s\n' "$mark" | grep -qsF -D skip -f - "$@"
+	[ -n "$mark" ] && printf '%s\n' "$mark" | grep -qsF -D skip -f - -- "$@"
 }

@@ -27,7 +27,7 @@ may_be_bot() {
 	printf ' %s \n' "$1" |
 		grep -qaE -e "[ /\"'](node(js|mon)?|python[0-9.]*|bun|deno|p?np[mx]|yarn|uv|poetry|pipenv|pdm)[ \"']" \
 			-e "\.([cm]?[jt]s|py|sh)[ \"']" && return
-	[ -f "${1%% *}" ] && [ "$(head -c 2 "${1%% *}" | tr -d '\0')" = '#!' ]
+	[ -f "${1%% *}" ] && [ "$(head -c 2 -- "${1%% *}" | tr -d '\0')" = '#!' ]
 }
 
 pm2_homes() {
@@ -69,12 +69,17 @@ ask_pm2() {
 	[ "$(head -c 3 "$daemon/cmdline")" = PM2 ] || return 0
 	uid=$(awk '/^Uid:/ { print $2 }' "$daemon/status")
 	gid=$(awk '/^Gid:/ { print $2 }' "$daemon/status")
+	# Any user may name another's process in pm2.pid, and even root's process may have a title that a user has chosen.
+	[ "$uid" = "$(stat -c %u "$1/pm2.pid")" ] || return 0
 	become=
 	if [ "$uid" != "$(id -u)" ]; then
-		become="setpriv --reuid=$uid --regid=$gid --clear-groups"
+		become="setpriv --reuid=$uid --regid=$gid --clear-groups --no-new-privs"
 	fi
+	# The path of a program that was deleted, or is in a container, may lead to a user's file.
+	program=$daemon/exe
+	[ "$uid" = 0 ] || program=$(readlink "$program" | sed 's/ (deleted)$//')
 	# A message is one byte that counts its parts, and each part after its length.
-	timeout 20 $become env -i "$(readlink "$daemon/exe" | sed 's/ (deleted)$//')" -e '
+	timeout -s KILL 20 $become env -i "$program" -e '
 		const parts = [`j:{"type":"call","method":"getMonitorData","args":[{}]}`, "s:1"];
 		const socket = require("net").connect(process.argv[1]);
 		socket.write("\x12" + parts.map((part) => "\0\0\0" + String.fromCharCode(part.length) + part).join(""));
@@ -133,7 +138,7 @@ pm2_starters() {
 
 # units prints the bot's services in the list $1, of the user $2 with the home $3. The other arguments are the folders
 # in which systemd looks for a unit, and the first of them has the links that enable one. It reads the files, since a
-# user's systemd runs only while that user is logged in.
+# user's systemd runs only while that user is logged in. Like systemd, it ignores a name with other characters.
 units() {
 	list=$1
 	user=$2
@@ -142,9 +147,10 @@ units() {
 	{
 		printf '%s\n' "$1"/*.service "$1"/*.wants/*.service "$1"/*.requires/*.service
 		for dir; do
-			grep -ls '^WorkingDirectory=' "$dir"/*.service
+			grep -ls -D skip '^WorkingDirectory=' "$dir"/*.service
 		done
-	} | sed 's|.*/||' | sort -u | grep -vxF -e '*.service' -e botnode.service | while read -r name; do
+	} | sed 's|.*/||' | sort -u | grep -axE '[A-Za-z0-9:_.@\-]+\.service' | while read -r name; do
+		[ "$name" != botnode.service ] || continue
 		folder=$(unit_text "$@" | folder_of_unit) || continue
 		state=stopped
 		for link in "$1"/*.wants/"$name" "$1"/*.requires/"$name"; do
@@ -170,10 +176,19 @@ unit_text() {
 		for file in "$dir/$name" "$dir/$template"; do
 			[ -e "$file" ] || continue
 			# A masked unit is a link to /dev/null, and so has no command.
-			grep -hsv -D skip '^[#;]' "$file" "$1/$name.d"/*.conf | sed "s|%h|$home|g; s|%[iI]|${instance%.service}|g"
+			grep -hsv -D skip '^[#;]' "$file" "$1/$name.d"/*.conf | fill_in "$home" "${instance%.service}"
 			return
 		done
 	done
+}
+
+# fill_in puts $1 in the place of %h, and $2 in that of %i and %I. A user has chosen both, so they stay plain text.
+fill_in() {
+	h=$1 i=$2 awk '{
+		for (rest = $0; match(rest, /%[hiI]/); rest = substr(rest, RSTART + 2))
+			printf "%s%s", substr(rest, 1, RSTART - 1), ENVIRON[tolower(substr(rest, RSTART + 1, 1))]
+		print rest
+	}'
 }
 
 # folder_of_unit is bot_folder for the text of a unit.
@@ -195,7 +210,7 @@ folder_of_unit() {
 		esac
 	done
 	if [ "$folder" = '~' ]; then
-		folder=$(getent passwd "$user" | cut -d : -f 6)
+		folder=$(getent passwd -- "$user" | cut -d : -f 6)
 	fi
 	[ -d "$folder" ] && may_be_bot "$command" && bot_folder "$folder" "$command" "$marked"
 }
