@@ -44,6 +44,8 @@ func (a *app) setupCommand() *cobra.Command {
 		"take the bot's data and secrets from `HOST:DIR`, where it has run so far; . for this folder")
 	fs.StringArray("files", nil,
 		"`PATH` of the bot's data, to replicate; may be repeated; '' for none (default: a guess)")
+	fs.StringArrayVar(&o.NotBots, "not-bot", nil,
+		"`ENTRY` that a refusal names, and that isn't the bot; later runs remember it; may be repeated; '' forgets all")
 	fs.String("install", "", "shell `COMMAND` that installs the dependencies, as in botnode deploy")
 	fs.String("build", "", "shell `COMMAND` to run after the install, as in botnode deploy")
 	fs.StringArrayVar(&o.Include, "include", nil, "`PATH` to deploy although git ignores it; may be repeated")

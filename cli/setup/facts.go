@@ -88,6 +88,15 @@ func (f *facts) bringsData() bool {
 	return !lacksLeader && !restores && !f.hasServed() && f.bot.err == nil
 }
 
+// notBots returns the entries that the owner has said aren't the bot. An empty --not-bot drops the earlier ones.
+func (f *facts) notBots() []string {
+	all := slices.Concat(f.known.NotBots, f.request.NotBots)
+	for slices.Contains(all, "") {
+		all = all[1:]
+	}
+	return slices.Compact(slices.Sorted(slices.Values(all)))
+}
+
 // firstRecord returns what setup has installed on the first member, or nil.
 func (f *facts) firstRecord() *record {
 	for _, m := range f.members() {

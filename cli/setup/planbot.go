@@ -68,7 +68,8 @@ func (p *planner) isRemembered() bool {
 	hasFile := slices.Equal(p.fileHosts, p.request.Hosts) && slices.Equal(p.fileCommand, p.request.Command)
 	hasHosts := slices.Equal(p.known.Hosts, ssh.Texts(p.request.Hosts))
 	lacksFrom := p.request.from() != "" && p.known.From != p.request.from()
-	return hasTokens && hasFile && hasHosts && !lacksFrom && maps.Equal(p.known.NodeSettings, p.settings())
+	hasSettings := maps.Equal(p.known.NodeSettings, p.settings()) && slices.Equal(p.known.NotBots, p.notBots())
+	return hasTokens && hasFile && hasHosts && !lacksFrom && hasSettings
 }
 
 func (p *planner) planFirstDeploy() {

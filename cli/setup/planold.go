@@ -21,21 +21,27 @@ func (p *planner) checkOldBots() {
 	for _, m := range p.machines {
 		p.checkOldBot(m.host.String(), nodeName(m.host), &m.oldBot, seen)
 	}
-	p.checkOldBot("this computer", "", &p.oldHere, seen)
+	p.checkOldBot("this computer", here, &p.oldHere, seen)
 }
 
 func (p *planner) checkOldBot(where, id string, old *oldBot, seen map[string]bool) {
-	const both = "%s, and both would answer each command"
+	const both = "%s, and both would answer each command; %s"
 	isNew := func(key string) bool {
 		was := seen[key]
 		seen[key] = true
 		return !was
 	}
+	old, others := old.without(id, p.notBots())
+	for _, entry := range others {
+		if isNew(entry) {
+			p.note("%s isn't the bot, as --not-bot has said; --not-bot '' takes that back", entry)
+		}
+	}
 	var runsUnderPM2 bool
 	for _, s := range old.starters {
 		runsUnderPM2 = runsUnderPM2 || s.startsBot() && s.list == pm2Daemon
 		if cure := old.cureOf(s, p.startsBot()); s.startsBot() && isNew(id+cure) {
-			p.refuse(cure, both, s.danger(where))
+			p.refuse(cure, both, s.danger(where), notBotHint(id, s.folder, s.name))
 		}
 	}
 	isListed := func(s starter) bool { return s.name != "" && s.list == pm2Daemon }
@@ -51,9 +57,9 @@ func (p *planner) checkOldBot(where, id string, old *oldBot, seen map[string]boo
 	first := old.rivals[i]
 	what := fmt.Sprintf("the bot still runs on %s, as process %s in %s", where, first.pid, first.folder)
 	if p.startsBot() {
-		p.refuse(first.cure(), both, what)
+		p.refuse(first.cure(), both, what, notBotHint(id, first.folder, first.name))
 	} else {
-		p.note("%s; %s", what, first.cure())
+		p.note("%s; %s; %s", what, first.cure(), notBotHint(id, first.folder, first.name))
 	}
 }
 

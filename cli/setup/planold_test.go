@@ -47,6 +47,13 @@ func remembered(text string, pending bool) change {
 	}
 }
 
+func notBots(known string, given ...string) change {
+	return func(f *facts) {
+		f.known.NotBots = strings.Fields(known)
+		f.request.NotBots = given
+	}
+}
+
 func twoCopies(f *facts) {
 	f.copies = []*dataCopy{copyIn(localFolder(".")), copyIn(&Folder{Host: ssh.Host{Name: "a"}, Dir: "/srv/my bot"})}
 }
@@ -92,6 +99,18 @@ func TestThePlanOfAMove(t *testing.T) {
 			cure: asMe + "pm2 delete bot && pm2 save --force"},
 		{name: "a later run beside a stopped entry", members: "a", changes: []change{lists("daemon stopped bot")},
 			has: "`pm2 restart all` on a"},
+		{name: "a refusal names the way out", changes: []change{lists("system starts web.service")},
+			cure: asMe + "systemctl disable --now web.service", has: "add --not-bot a:/srv/bot:web.service"},
+		{name: "it isn't the bot", members: "a", changes: []change{lists("saved starts web"), notBots("", "a:/srv/bot:web")},
+			has: "write botnode-project.yaml"},
+		{name: "that is remembered", members: "a", changes: []change{lists("saved starts web"), notBots("a:/srv/bot:web")},
+			has: "a:/srv/bot:web isn't the bot"},
+		{name: "that is taken back", changes: []change{lists("saved starts web"), notBots("a:/srv/bot:web", "")},
+			cure: asMe + "pm2 save --force"},
+		{name: "the bot beside it", changes: []change{lists("saved starts web", "saved starts bot"), notBots("a:/srv/bot:web")},
+			cure: asMe + "pm2 resurrect && pm2 delete bot && pm2 save --force"},
+		{name: "its namesake on another host", changes: []change{lists("saved starts web"), notBots(".:/srv/bot:web")},
+			cure: asMe + "pm2 save --force"},
 
 		{name: "two copies", changes: []change{twoCopies}, cure: "add --from 'a:/srv/my bot', or --from . for this folder"},
 		{name: "this folder is chosen", changes: []change{twoCopies, from(".")}, has: "from this folder: replicate data"},

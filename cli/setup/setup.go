@@ -38,6 +38,8 @@ type Options struct {
 	From *Folder
 	// FromHere says that the data of Dir goes live, even if a server has other data.
 	FromHere bool
+	// NotBots name programs that only look like the bot: see entryName.
+	NotBots []string
 	// Install, Build and Include are for a deploy, as its flags are.
 	Install, Build *string
 	Include        []string

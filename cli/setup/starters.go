@@ -17,8 +17,8 @@ type oldBot struct {
 
 // rival is a process that seems to run the bot outside of the cluster.
 type rival struct {
-	pid, folder string
-	underPM2    bool
+	pid, name, folder string
+	underPM2          bool
 }
 
 // The lists in which scripts/starters.sh finds the bot.
@@ -50,8 +50,10 @@ type starter struct {
 func readOldBot(output string) (old oldBot) {
 	for line := range strings.Lines(output) {
 		line = strings.TrimSuffix(line, "\n")
-		if words := strings.SplitN(line, " ", 4); len(words) == 4 && words[0] == "rival" {
-			old.rivals = append(old.rivals, rival{pid: words[1], underPM2: words[2] == "pm2", folder: words[3]})
+		if words := strings.SplitN(line, "\t", 5); len(words) == 5 && words[0] == "rival" {
+			old.rivals = append(old.rivals, rival{
+				pid: words[1], underPM2: words[2] == "pm2", name: words[3], folder: words[4],
+			})
 		}
 		if words := strings.SplitN(line, "\t", 7); len(words) == 7 && words[0] == "starter" {
 			old.starters = append(old.starters, starter{
@@ -60,6 +62,35 @@ func readOldBot(output string) (old oldBot) {
 		}
 	}
 	return old
+}
+
+// entryName returns the value of --not-bot for a process, an entry of pm2 or a unit. id is the host's nodeName, or
+// here.
+func entryName(id, folder, name string) string { return id + ":" + folder + ":" + name }
+
+// notBotHint completes a refusal because of an entry.
+func notBotHint(id, folder, name string) string {
+	return "if that isn't the bot, add --not-bot " + shellWord(entryName(id, folder, name))
+}
+
+// without returns what is left if the entries that notBots names are other programs, and the names that it has met.
+func (o *oldBot) without(id string, notBots []string) (rest *oldBot, met []string) {
+	isOther := func(folder, name string) bool {
+		entry := entryName(id, folder, name)
+		if slices.Contains(notBots, entry) && !slices.Contains(met, entry) {
+			met = append(met, entry)
+		}
+		return slices.Contains(met, entry)
+	}
+	rest = &oldBot{starters: slices.Clone(o.starters)}
+	rest.rivals = slices.DeleteFunc(slices.Clone(o.rivals), func(r rival) bool { return isOther(r.folder, r.name) })
+	for i, s := range rest.starters {
+		if isOther(s.folder, s.name) {
+			rest.starters[i].name = ""
+			rest.starters[i].folder = ""
+		}
+	}
+	return rest, met
 }
 
 // folders returns the folders in which the bot runs or has run. One may be there twice.

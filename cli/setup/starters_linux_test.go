@@ -48,6 +48,13 @@ func TestTheScriptFindsTheBot(t *testing.T) {
 		"started from elsewhere": {
 			files: files{"pm2/dump.pm2": "[" + entry("bot", "@", `"pm_exec_path": "@/js/src/bot.js"`) + "]"}, want: "saved starts bot @/js;",
 		},
+		"the token is only in comments": {
+			files: files{
+				"pm2/dump.pm2": "[" + entry("dev", "@/dev", node) + "]",
+				"dev/.env":     "#T=" + token + "\nT=other", "dev/config.js": "  // " + token,
+			},
+			want: "saved starts  ;",
+		},
 		"Lavalink in the bot's folder": {
 			files: files{"pm2/dump.pm2": "[" + entry("l", "@/my bot", `"pm_exec_path": "/bin/sh", "args": ["-c", "java -jar L.jar"]`) + "]"},
 			want:  "saved starts  ;",

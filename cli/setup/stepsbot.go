@@ -52,6 +52,7 @@ func (r *run) remember(ctx context.Context, s step) error {
 	r.secrets.Hosts = ssh.Texts(r.Hosts)
 	r.secrets.BotToken = r.token
 	r.secrets.NodeSettings = r.found.settings()
+	r.secrets.NotBots = r.found.notBots()
 	if from := r.from(); from != "" && from != r.secrets.From {
 		r.secrets.From = from
 		r.secrets.FromPending = true
@@ -131,10 +132,11 @@ func (r *run) loadData(ctx context.Context, paths []string) (fileset.Set, error)
 		if err != nil {
 			return fileset.Set{}, err
 		}
-		if len(old.rivals) > 0 {
-			first := old.rivals[0]
+		id := nodeName(r.From.Host)
+		if bots, _ := old.without(id, r.found.notBots()); len(bots.rivals) > 0 {
+			first := bots.rivals[0]
 			err := fmt.Errorf("%w: the bot runs again in %s, as process %s", errs.ErrRefused, r.From, first.pid)
-			return fileset.Set{}, errs.WithHint(err, first.cure())
+			return fileset.Set{}, errs.WithHint(err, first.cure()+"; "+notBotHint(id, first.folder, first.name))
 		}
 	}
 	return r.bot.source.load(ctx, paths)

@@ -33,6 +33,8 @@ type Secrets struct {
 	From string `json:"from,omitempty"`
 	// FromPending says that the data of From hasn't reached the cluster yet.
 	FromPending bool `json:"from_pending,omitempty"`
+	// NotBots are the values of `botnode setup --not-bot`.
+	NotBots []string `json:"not_bots,omitempty"`
 }
 
 // Secrets reads the project's private folder. If there is none yet, the result has only its Dir. env reads the

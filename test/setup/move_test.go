@@ -224,3 +224,18 @@ func TestAUsersFilesGetNoRightsOfRoot(t *testing.T) {
 	s.as("root@a", "cd '"+oldFolder+"'; echo 'setInterval(() => {}, 1000)' >own.js; pm2 start own.js --silent")
 	s.run(1, s.firstSetup("root@a"+python), "as root, and run: pm2 stop own && pm2 save") // root's daemon is still asked
 }
+
+func TestProgramsThatShareTheBotsFolder(t *testing.T) {
+	needsPM2(t)
+	s := newSite(t, 1).withPythonBot()
+	s.withOldServer(s.Servers[0], 5)
+	s.as("guest@a", "cd 'my bot'; echo 'setInterval(() => {}, 1000)' | tee web.js >jobs.js; "+
+		"pm2 start web.js --name 'my web' --silent && pm2 save; setsid node jobs.js >/dev/null 2>&1 &")
+	const web, jobs = "--not-bot 'a:" + oldFolder + ":my web' ", "--not-bot 'a:" + oldFolder + ":jobs.js' "
+	const rest = "--from 'root@a:" + oldFolder + "' root@a" + python
+	s.run(1, s.firstSetup(rest), strings.TrimSpace(web), strings.TrimSpace(jobs))
+	s.run(0, s.firstSetup(web+jobs+rest))
+	s.counts()
+	s.run(0, "botnode setup --yes")
+	s.run(1, "botnode setup --yes --not-bot ''", "under pm2")
+}

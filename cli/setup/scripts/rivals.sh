@@ -6,8 +6,8 @@
 read -r mark || true
 old_folder=
 
-# rivals prints "rival PID pm2|other FOLDER" for each process of the bot outside of a cluster. If $1 isn't empty, the
-# process's command line has to contain it.
+# rivals prints "rival PID pm2|other NAME FOLDER", with tabs between the words, for each process of the bot outside of a
+# cluster. If $1 isn't empty, the process's command line has to contain it.
 rivals() {
 	for exe in $(find /proc/[0-9]*/exe -maxdepth 0 \( -lname '*/node*' -o -lname '*/python*' -o -lname '*/bun*' \
 		-o -lname '*/deno*' \) 2>/dev/null); do
@@ -24,9 +24,24 @@ rivals() {
 		if grep -qs pm_id= "$process/environ"; then
 			manager=pm2
 		fi
-		printf 'rival %s %s %s\n' "${process#/proc/}" "$manager" "$(printf %s "$folder" | tr '\n' ' ')"
+		printf 'rival\t%s\t%s\t%s\t%s\n' "${process#/proc/}" "$manager" "$(name_of_process "$process" $manager "$line")" \
+			"$(printf %s "$folder" | tr '\n' ' ')"
 	done
 }
+
+# name_of_process prints a name that outlasts a restart: that in pm2, or else the script's, or else the first argument
+# that is no option. Like pm2_entries, it prints NAME for one that may have a secret.
+name_of_process() (
+	name=
+	[ "$2" != pm2 ] || name=$(grep -az '^name=' "$1/environ" | tr -d '\0\t\n' | cut -c 6-)
+	words=$(printf '%s\n' "$3" | tr -s ' \t' '\n' | sed '1d; /^-/d; s|.*/||')
+	[ -n "$name" ] || name=$(printf '%s\n' "$words" | grep -aE -m 1 '\.([cm]?[jt]s|py)$')
+	[ -n "$name" ] || name=$(printf '%s\n' "$words" | head -n 1 | grep -axE '[A-Za-z_.-]{1,20}')
+	case $name in
+	"" | *=* | *"${mark:-=}"*) name=NAME ;;
+	esac
+	printf '%s\n' "$name"
+)
 
 folder_of_process() (
 	# A cluster's own worker runs in a release, and that of `botnode dev` doesn't talk to Discord.
@@ -75,6 +90,7 @@ has_settings() {
 	has_mark "$1/.env" "$1"/config.* "$1"/config/* "$1"/src/config.*
 }
 
+# has_mark ignores comments, in which a copy for tests often keeps the real token.
 has_mark() {
-	[ -n "$mark" ] && printf '%s\n' "$mark" | grep -qsF -D skip -f - -- "$@"
+	[ -n "$mark" ] && printf '%s\n' "$mark" | grep -ahsF -D skip -f - -- "$@" | grep -qavE '^[[:space:]]*([#;*]|/[/*])'
 }

@@ -176,7 +176,8 @@ unit_text() {
 		for file in "$dir/$name" "$dir/$template"; do
 			[ -e "$file" ] || continue
 			# A masked unit is a link to /dev/null, and so has no command.
-			grep -hsv -D skip '^[#;]' "$file" "$1/$name.d"/*.conf | fill_in "$home" "${instance%.service}"
+			grep -hsv -D skip '^[[:space:]]*[#;]' "$file" "$1/$name.d"/*.conf |
+				fill_in "$home" "${instance%.service}"
 			return
 		done
 	done
