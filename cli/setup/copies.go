@@ -6,7 +6,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/ssh"
@@ -63,7 +62,7 @@ func (c *dataCopy) present(paths []string) []string {
 func (r *run) findCopies(ctx context.Context, f *facts) []*dataCopy {
 	copies := []*dataCopy{&r.bot.dataCopy}
 	add := func(c *dataCopy) {
-		isSame := func(other *dataCopy) bool { return slices.Equal(other.files, c.files) }
+		isSame := func(other *dataCopy) bool { return slices.EqualFunc(other.files, c.files, fileInfo.equal) }
 		if c.unreadable != nil || len(c.files) > 0 && !slices.ContainsFunc(copies, isSame) {
 			copies = append(copies, c)
 		}
@@ -113,14 +112,17 @@ func (r *run) printCopies(copies []*dataCopy) {
 			r.printf("       no data\n")
 		}
 		for _, name := range c.present(slices.Concat(c.data, c.secretFiles)) {
-			var size, changed int64
-			for _, f := range c.filesIn(name) {
-				size += f.size
-				changed = max(changed, f.changed)
-			}
-			r.printf("       %s: %s\n", name, r.SizeAndAge(size, time.Unix(0, changed)))
+			sum := measureOf(c.filesIn(name))
+			r.printf("       %s: %s\n", name, r.SizeAndAge(sum.bytes, sum.changed))
 		}
 	}
+}
+
+func measureOf(files []fileInfo) (m measure) {
+	for _, f := range files {
+		m.add(f.name, "", true, f.size, f.changed)
+	}
+	return m
 }
 
 // askForCopy asks which copy goes live, if that is all that a plan lacks. It reports whether it has got an answer,

@@ -43,10 +43,7 @@ func (p *planner) checkRemains() {
 		p.noteAside(hosts[i])
 		return
 	}
-	var own measure
-	for _, f := range p.bot.files {
-		own.add(f.name, "", true, f.size, time.Unix(f.changed, 0))
-	}
+	own := measureOf(p.bot.files)
 	p.showCopy("files in "+p.bot.source.String(), p.sumUp(own.count, own.bytes, own.changed))
 	switch {
 	case p.hadCluster(): // checkFirstCluster asks for --restore, which takes the newest

@@ -3,6 +3,7 @@ package setup
 import (
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -219,5 +220,19 @@ func TestAHostsFilesReplaceAllAtTheirPaths(t *testing.T) {
 	const want = "[.env=old added.json=new bot.db=new users/kept.json=new] [.env added.json bot.db users] 0"
 	if got := fmt.Sprint(got, files.Paths, files.Put.Len()); got != want {
 		t.Errorf("the files, the paths and the waiting files are\n%s, want\n%s", got, want)
+	}
+}
+
+func TestThisFoldersCopyIsShownWithItsAge(t *testing.T) {
+	dir := folderWith(t, map[string]string{"bot.db": "old"})
+	if err := os.Chtimes(dir+"/bot.db", saved, saved); err != nil {
+		t.Fatal(err)
+	}
+	f := lostDataDirs()
+	f.request.Restore = false
+	left("a", 81, 0, 0)(f)
+	f.bot.files, _ = localFolder(dir).list(t.Context())
+	if seen := fmt.Sprint(makePlan(f).seen); !strings.Contains(seen, "this folder: 1 file, 3 B, 5h0m0s ago") {
+		t.Errorf("the copies are %s", seen)
 	}
 }

@@ -33,7 +33,11 @@ type source interface {
 type fileInfo struct {
 	name    string
 	size    int64
-	changed int64 // in nanoseconds since 1970
+	changed time.Time
+}
+
+func (f fileInfo) equal(other fileInfo) bool {
+	return f.name == other.name && f.size == other.size && f.changed.Equal(other.changed)
 }
 
 // localFolder is a folder on this computer.
@@ -54,7 +58,7 @@ func (dir localFolder) list(context.Context) (files []fileInfo, err error) {
 			file := fileInfo{name: name}
 			if info, err := fs.Stat(folder, name); err == nil { // load reports a file that can't be read
 				file.size = info.Size()
-				file.changed = info.ModTime().UnixNano()
+				file.changed = info.ModTime()
 			}
 			files = append(files, file)
 		}
@@ -131,7 +135,7 @@ func (f *Folder) list(ctx context.Context) (files []fileInfo, err error) {
 		if len(words) == 3 && !filekind.Is(words[2], filekind.Foreign) {
 			size, _ := strconv.ParseInt(words[0], 10, 64) // find has printed both numbers
 			changed, _ := time.ParseDuration(words[1] + "s")
-			files = append(files, fileInfo{name: words[2], size: size, changed: changed.Nanoseconds()})
+			files = append(files, fileInfo{name: words[2], size: size, changed: time.Unix(0, 0).Add(changed)})
 		}
 	}
 	return files, nil
