@@ -94,11 +94,7 @@ func (m *Mover) moveBack(v *visit, name string, a *aside) (err error) {
 		err = withJournals(used, home, moveOverLink)
 	case exists(home) && m.isPristine(v, name):
 		return nil // the move never began, so this is the release's own version
-	case m.isEdited(name, used):
-		// The owner has replaced the home's link with a newer file, which counts as it would without botnode.
-		err = a.take(used, name)
-	default:
-		// The home's link was deleted, or replaced by something older than the bot's version.
+	default: // the home's link was deleted or replaced
 		err = m.bringHome(v, name, false, a)
 	}
 	if err != nil {
@@ -233,8 +229,8 @@ func (m *Mover) writtenOfGiven(v *visit, known written) (names []string) {
 }
 
 // bringHome moves a file or a folder from a release to the home. homeIsTheBots says that what the home has under that
-// name is the bot's too. Then the newer version counts, and an older one in the home is overwritten. Any other version
-// that has to give way is moved aside.
+// name is the bot's too. Then the newer version counts, and an older one in the home is overwritten. The owner's later
+// edit counts too, as it would without botnode. Any other version that has to give way is moved aside.
 func (m *Mover) bringHome(v *visit, name string, homeIsTheBots bool, a *aside) error {
 	home := filepath.Join(m.home, name)
 	used := filepath.Join(v.dir, name)
@@ -243,7 +239,7 @@ func (m *Mover) bringHome(v *visit, name string, homeIsTheBots bool, a *aside) e
 		return nil
 	case isSameFile(home, used): // a journal that a crash has left at both locations
 		return remove(used)
-	case homeIsTheBots && isNewerFile(home, used):
+	case homeIsTheBots && isNewerFile(home, used), m.isEdited(name, used):
 		return a.take(used, name)
 	}
 	overwrites := homeIsTheBots && isNewerFile(used, home)

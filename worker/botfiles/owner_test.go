@@ -232,3 +232,25 @@ func TestVersion02bFindsTheFilesWhileTheRulesAreHeld(t *testing.T) {
 		t.Error("the old release is kept")
 	}
 }
+
+func TestAnEditOfAFileThatTheBotHasJustCreated(t *testing.T) {
+	for _, name := range []string{"xp.json", "data/xp.json"} {
+		for _, botWritesLater := range []bool{false, true} {
+			b := newBed(t, "bot.js=0")
+			dir := b.install("bot.js=1 data/.gitkeep")
+			end := b.start(1)
+			b.write(dir, name+"=bot")
+			b.shows("bot.js=0 " + name + "@=bot")
+			b.replace(b.home, name, "owner")
+			counts, aside := "=owner", "=bot"
+			if botWritesLater {
+				b.write(dir, name+"=later")
+				counts, aside = "=later", "=owner"
+			}
+			end()
+			b.start(1)
+			b.has(dir, "bot.js=1 data/.gitkeep "+name+counts)
+			b.hasAside(name + aside)
+		}
+	}
+}
