@@ -85,6 +85,10 @@ func (p *planner) planFirstDeploy() {
 	if len(b.secretFiles) > 0 {
 		parts = append(parts, "send "+strings.Join(b.secretFiles, ", ")+" as secrets")
 	}
+	from := p.request.from()
+	if p.cluster != nil && from != "" && (from != p.known.From || p.known.FromPending) {
+		parts = append(parts, "drop all files that the cluster has got before")
+	}
 	if p.checkChoice() && len(parts) > 0 {
 		p.add(step{action: bringData}, "from %s: %s", b.source, strings.Join(parts, "; "))
 	}

@@ -87,7 +87,8 @@ func (r *run) deployer(m *machine) *api.Client {
 //
 // What the cluster has is replaced with this folder's only once, and only if the user has chosen this folder. It is
 // always replaced with the old server's, because the bot hasn't run in the cluster yet, and may have run on there since
-// an earlier attempt.
+// an earlier attempt. A path is replaced as a whole, and a new choice also takes the place of all other paths, so that
+// two copies never mix.
 func (r *run) bringData(ctx context.Context, s step) error {
 	var have api.FileList
 	err := try(ctx, startWait, func(ctx context.Context) (err error) { // a new node has yet to say that it takes files
@@ -119,10 +120,35 @@ func (r *run) bringData(ctx context.Context, s step) error {
 	if err != nil {
 		return err
 	}
-	if err := putFiles(ctx, r.deployer(s.via), set); err != nil {
+	if r.secrets.FromPending {
+		paths = fileset.Roots(paths, have.Paths)
+	}
+	isLeftOver := func(f api.File) bool { return fileset.Covers(paths, f.Path) && set.Get(f.Path) == nil }
+	if slices.ContainsFunc(have.Files, isLeftOver) {
+		err = putFiles(ctx, r.client(s.via), set, paths)
+	} else {
+		err = putFiles(ctx, r.deployer(s.via), set, nil)
+	}
+	if err != nil {
 		return err
 	}
+	if r.secrets.FromPending {
+		if err := removeOtherPaths(ctx, r.client(s.via), have.Paths, set); err != nil {
+			return err
+		}
+	}
 	return addPaths(ctx, r.client(s.via), fileset.Roots(r.bot.data, r.bot.secretFiles))
+}
+
+// removeOtherPaths ends the replication of those paths in which a set has no file.
+func removeOtherPaths(ctx context.Context, client *api.Client, paths []string, set fileset.Set) error {
+	others := slices.DeleteFunc(slices.Clone(paths), func(path string) bool {
+		return slices.ContainsFunc(set.Paths(), func(name string) bool { return fileset.Within(name, path) })
+	})
+	if len(others) == 0 {
+		return nil
+	}
+	return client.Files().Remove(ctx, others...)
 }
 
 // loadData reads the source, unless the bot has been started there again since the look.
@@ -142,14 +168,21 @@ func (r *run) loadData(ctx context.Context, paths []string) (fileset.Set, error)
 	return r.bot.source.load(ctx, paths)
 }
 
-// putFiles adds files to the replicated ones, all at once.
-func putFiles(ctx context.Context, client *api.Client, set fileset.Set) error {
+// putFiles adds files to the replicated ones, all at once. It removes the other files in the paths of replaces, which
+// takes the right admin. The cluster saves what is replaced.
+func putFiles(ctx context.Context, client *api.Client, set fileset.Set, replaces []string) (err error) {
 	if set.Len() == 0 {
 		return nil
 	}
 	archive := filetar.Stream(set, nil)
-	defer func() { _ = archive.Close() }()                               // it was only read
-	number, err := client.Files().Put(ctx, archive, mathrand.Uint64()|1) //nolint:gosec // the id needn't be secret
+	defer func() { _ = archive.Close() }() // it was only read
+	id := mathrand.Uint64() | 1            //nolint:gosec // it needn't be secret
+	var number uint64
+	if len(replaces) > 0 {
+		number, err = client.Files().Restore(ctx, archive, id, replaces)
+	} else {
+		number, err = client.Files().Put(ctx, archive, id)
+	}
 	if err != nil {
 		return err
 	}

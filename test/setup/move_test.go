@@ -3,6 +3,7 @@
 package setup
 
 import (
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/testkit/sshlab"
 	"github.com/botnode/botnode/internal/testkit/testproc"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -238,4 +240,20 @@ func TestProgramsThatShareTheBotsFolder(t *testing.T) {
 	s.counts()
 	s.run(0, "botnode setup --yes")
 	s.run(1, "botnode setup --yes --not-bot ''", "under pm2")
+}
+
+func TestAnotherChoiceLeavesNothingOfTheFirst(t *testing.T) {
+	longForm(t)
+	s := newSite(t, 1).withPythonBot()
+	a := s.Servers[0]
+	s.withOldServer(a, 7)
+	s.run(0, "echo 1 >data/laptop.json; "+fillDatabase("laptop.db", 1))
+	s.run(4, s.firstSetup("--from . --install false root@a"+python), "replicate data, laptop.db")
+	s.run(0, s.firstSetup("--from 'root@a:"+oldFolder+"' --install true root@a"+python), "drop all files")
+	s.counts()
+	var list api.FileList
+	must(t, json.Unmarshal([]byte(s.run(0, "botnode files list --json")), &list))
+	if all := fmt.Sprint(list.Paths, list.Files, s.on(a, "ls /opt/bot /opt/bot/data/")); strings.Contains(all, "laptop") {
+		t.Errorf("files of the first choice are left: %s", all)
+	}
 }
