@@ -84,6 +84,9 @@ func (p *planner) showBackups() {
 	for _, b := range p.remains.backups {
 		counts[b.where]++
 	}
+	if url := p.settings()[s3Variable]; url != "" && counts[url] == 0 && p.remains.bucketErr == nil {
+		p.showCopy("backups in "+url, "none")
+	}
 	for _, b := range p.remains.backups {
 		if n := counts[b.where]; n > 0 {
 			newest := p.request.SizeAndAge(b.bytes, b.created)

@@ -73,8 +73,7 @@ func parseStored(name string, bytes int64) (b storedBackup, ok bool) {
 	return b, ok && path.Base(name) == name
 }
 
-// listBackups collects the backups of all places. After an earlier restore they are of several clusters. A bucket may
-// be shared with other bots, so only the project's cluster counts there.
+// listBackups collects the backups of all places. After an earlier restore they are of several clusters.
 func (r *run) listBackups(ctx context.Context, f *facts) {
 	c := &f.remains
 	add := func(name string, bytes int64, where string, bucket *offsite.Bucket) {
@@ -93,17 +92,19 @@ func (r *run) listBackups(ctx context.Context, f *facts) {
 	for _, h := range c.hosts {
 		c.backups = append(c.backups, h.backups...)
 	}
-	if url := f.settings()[s3Variable]; url != "" && r.secrets.Cluster != "" {
+	if url := f.settings()[s3Variable]; url != "" {
 		bucket, err := bucketOf(f.settings())
 		var sizes map[string]int64
 		if err == nil {
-			sizes, err = bucket.Sizes(ctx, r.secrets.Cluster)
+			sizes, err = bucket.AllSizes(ctx)
 		}
 		if err != nil {
 			c.bucketErr = fmt.Errorf("can't list %s: %w", url, err)
 		}
 		for name, bytes := range sizes {
-			add(name, bytes, url, bucket)
+			if b, ok := parseStored(name, bytes); ok && r.mayBeOwn(c, b.cluster) {
+				add(name, bytes, url, bucket)
+			}
 		}
 	}
 	// The empty cluster that an interrupted restore has left saves backups too.
@@ -111,6 +112,16 @@ func (r *run) listBackups(ctx context.Context, f *facts) {
 		return slices.ContainsFunc(f.members(), func(m *machine) bool { return m.cluster() == b.cluster })
 	})
 	sortNewestFirst(c.backups)
+}
+
+// mayBeOwn reports whether a cluster's backups in S3 count, where other bots may have theirs too. On a computer that
+// knows no cluster of the bot, all count, and the key decides.
+func (r *run) mayBeOwn(c *remains, cluster string) bool {
+	isOfIt := func(b storedBackup) bool { return b.cluster == cluster }
+	isNamed := slices.ContainsFunc(c.hosts, func(h *hostRemains) bool {
+		return h.isOf(cluster) || slices.ContainsFunc(h.backups, isOfIt)
+	})
+	return r.secrets.Cluster == "" || cluster == r.secrets.Cluster || isNamed
 }
 
 // sortNewestFirst orders the backups of one cluster by their index, since clocks may be wrong. Only the time can tell
@@ -205,7 +216,7 @@ func (r *run) openStored(ctx context.Context, s storedBackup) (b *backup, err er
 	switch {
 	case err != nil:
 		return nil, err
-	case s.on != nil && b.Encryption == backupfile.None && b.Cluster != r.secrets.Cluster:
+	case (s.on != nil || s.bucket != nil) && b.Encryption == backupfile.None && b.Cluster != r.secrets.Cluster:
 		err = errInClear
 	case b.release == nil:
 		err = errNoRelease
@@ -250,10 +261,6 @@ func (r *run) open(file io.ReadSeeker, where string) (b *backup, err error) {
 	if b.Header, err = verified(file); err != nil {
 		return nil, err
 	}
-	if ownBuild(r.Version).isOlderThan(build{Version: b.Version}) {
-		err := fmt.Errorf("it is of botnode %s, which is newer than this one, %s", b.Version, r.Version)
-		return nil, errs.WithHint(err, "install that version or a newer one on this computer")
-	}
 	if b.bytes, err = file.Seek(0, io.SeekEnd); err != nil {
 		return nil, err
 	}
@@ -263,6 +270,12 @@ func (r *run) open(file io.ReadSeeker, where string) (b *backup, err error) {
 	}
 	if b.clear, err = r.Decrypt(file, keyFile); err != nil {
 		return nil, errs.WithHint(err, hintKeyFile)
+	}
+	// The key comes first, since the version of another bot's backup is no reason to stop.
+	if ownBuild(r.Version).isOlderThan(build{Version: b.Version}) {
+		b.close()
+		err := fmt.Errorf("it is of botnode %s, which is newer than this one, %s", b.Version, r.Version)
+		return nil, errs.WithHint(err, "install that version or a newer one on this computer")
 	}
 	if err := b.readState(); err != nil {
 		b.close()

@@ -37,8 +37,15 @@ func (t *Target) Open(ctx context.Context) (*Bucket, error) {
 
 // Sizes returns the sizes of the files that seem to be backups of a cluster, by name.
 func (b *Bucket) Sizes(ctx context.Context, cluster string) (map[string]int64, error) {
+	return b.sizes(ctx, "botnode-"+cluster+"-")
+}
+
+// AllSizes is Sizes for all clusters.
+func (b *Bucket) AllSizes(ctx context.Context) (map[string]int64, error) { return b.sizes(ctx, "botnode-") }
+
+func (b *Bucket) sizes(ctx context.Context, prefix string) (map[string]int64, error) {
 	sizes := map[string]int64{}
-	opts := minio.ListObjectsOptions{Prefix: b.target.key("botnode-" + cluster + "-")}
+	opts := minio.ListObjectsOptions{Prefix: b.target.key(prefix)}
 	for o := range b.client.ListObjects(ctx, b.target.Bucket, opts) {
 		if o.Err != nil {
 			return nil, o.Err

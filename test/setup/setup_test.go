@@ -185,6 +185,9 @@ func TestRestoreFromS3OntoAnotherMachine(t *testing.T) {
 	})
 	s.run(1, "botnode setup --yes root@b --restore", "the cluster has the node a")
 	s.Servers[0].PowerOff()
+	s.run(0, "mkdir ~/clone; cp bot.py .env .gitignore ~/clone; cp ~/.config/botnode/*/backup.key ~; cd ~/clone; "+
+		"XDG_CONFIG_HOME=~/other AWS_ACCESS_KEY_ID=id AWS_SECRET_ACCESS_KEY="+s3Secret+" AWS_REGION=here "+
+		s.firstSetup("--dry-run --restore --key-file ~/backup.key --backup-s3 "+s3URL+" root@b"+python), "from "+s3URL)
 	s.run(0, "botnode setup --yes root@b --restore", "from "+s3URL, " in "+s3URL+": the newest has", "Make sure that it stays off")
 	s.counts()
 }
