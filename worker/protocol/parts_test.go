@@ -280,7 +280,9 @@ func TestBackoffStartsOver(t *testing.T) {
 		"not by itself":        {func(*backoff) {}, time.Second, 2 * firstBackoff},
 		"after a long time":    {func(*backoff) {}, time.Hour, firstBackoff},
 		"after a healthy copy": {(*backoff).noteHealthyCopy, time.Second, firstBackoff},
-		"after a restart":      {func(b *backoff) { b.noteOperator(operatorActions{version: 1}) }, time.Second, firstBackoff},
+		"after a restart": {
+			func(b *backoff) { b.noteOperator(operatorActions{version: 1}) }, time.Second, firstBackoff,
+		},
 	} {
 		var b backoff
 		b.noteFailure(0)
