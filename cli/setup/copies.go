@@ -77,7 +77,11 @@ func (r *run) findCopies(ctx context.Context, f *facts) []*dataCopy {
 			continue
 		}
 		for _, dir := range slices.Compact(slices.Sorted(slices.Values(append(m.folders(), searched...)))) {
-			add(r.bot.readCopy(ctx, &Folder{Host: m.host, Dir: dir}))
+			// After a first start that has failed, a node's folder has what an earlier run has chosen.
+			isClustersOwn := dir == botDir && m.cluster() != "" && f.cluster != nil && f.cluster.hasReleases
+			if !isClustersOwn {
+				add(r.bot.readCopy(ctx, &Folder{Host: m.host, Dir: dir}))
+			}
 		}
 	}
 	return copies
