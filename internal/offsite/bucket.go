@@ -41,7 +41,9 @@ func (b *Bucket) Sizes(ctx context.Context, cluster string) (map[string]int64, e
 }
 
 // AllSizes is Sizes for all clusters.
-func (b *Bucket) AllSizes(ctx context.Context) (map[string]int64, error) { return b.sizes(ctx, "botnode-") }
+func (b *Bucket) AllSizes(ctx context.Context) (map[string]int64, error) {
+	return b.sizes(ctx, "botnode-")
+}
 
 func (b *Bucket) sizes(ctx context.Context, prefix string) (map[string]int64, error) {
 	sizes := map[string]int64{}
