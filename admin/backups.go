@@ -66,17 +66,9 @@ func checkOccasion(occasion string) error {
 		errs.ErrBadRequest, occasion, strings.Join(askedOccasions, ", "))
 }
 
-// syncForBackup waits briefly for the last acknowledged write, which a follower may not have applied yet. Without a
-// leader a node still saves what it has.
-func (q *request) syncForBackup() {
-	ctx, cancel := context.WithTimeout(q.Context(), syncTimeout)
-	defer cancel()
-	_ = q.state.Sync(ctx)
-}
-
 // save writes a backup.
 func (r backupRoutes) save(q *request) error {
-	q.syncForBackup()
+	q.syncBriefly() // a follower may lack the last acknowledged write. Without a leader it still saves what it has
 	w := snapshotWriter{q}
 	occasion := q.URL.Query().Get("occasion")
 	if occasion == "" {
@@ -93,7 +85,7 @@ func (r backupRoutes) keep(q *request) error {
 	if err := checkOccasion(occasion); err != nil {
 		return err
 	}
-	q.syncForBackup()
+	q.syncBriefly()
 	q.clearDeadlines()
 	saved, err := r.archive.KeepBackup(q.Context(), occasion)
 	q.extendDeadline()

@@ -178,6 +178,9 @@ func (r *rollout) deploy(ctx context.Context, from pack.Options, plan *deployPla
 	if err != nil {
 		return err
 	}
+	if plan.options.Migrate != "" {
+		r.warnOfUnsavedFiles(&base)
+	}
 	r.begun = time.Now() // the user may have taken long to answer
 	if err := r.putSecrets(ctx, plan.secrets); err != nil {
 		return err

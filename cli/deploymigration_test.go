@@ -115,3 +115,12 @@ func TestEmptyMigrateDeploysWithoutOne(t *testing.T) {
 		}, "deploy "+b.dir+" --now --migrate=", 0, "release 3 serves")
 	})
 }
+
+func TestMigrationNamesTheFilesThatAreNotSaved(t *testing.T) {
+	onDeployBed(t, func(b *deployBed) {
+		b.commit(&fsm.ReportFolder{
+			Bot: DefaultBot, Node: b.lab.Node("joe").Self(), Folder: fsm.Folder{StateFiles: []string{"xp.json"}},
+		})
+		b.run("deploy "+b.dir+" --migrate up --timeout 1s", 3, "saved before a migration, so not xp.json")
+	})
+}

@@ -55,7 +55,7 @@ func (w *Worker) endMigration(s *State, e Exec, failure string) {
 	})
 	w.Releases.find(e.Release).Migration.Command = ""
 	// If the previous release comes back and crashes, the migrated data is the likelier cause. So its trial is over.
-	if previous := w.Releases.find(w.Releases.Previous); previous != nil && s.hasRules(rulesSavedFiles) {
+	if previous := w.Releases.find(w.Releases.Previous); previous != nil && s.hasRules(RulesSavedFiles) {
 		previous.unproven = false
 	}
 	w.forgetFilesBeforeMigration()

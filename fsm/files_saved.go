@@ -62,7 +62,7 @@ func (w *Worker) FilesOutsideMigration() fileset.Set {
 
 // saveFiles adds saved files, and drops the oldest that no longer fit.
 func (w *Worker) saveFiles(s *State, saved SavedFiles) {
-	if !s.hasRules(rulesSavedFiles) || saved.Set.Files() == 0 {
+	if !s.hasRules(RulesSavedFiles) || saved.Set.Files() == 0 {
 		return
 	}
 	f := &w.Files

@@ -108,7 +108,7 @@ func TestPutSavesOnlyWhatItChanges(t *testing.T) {
 
 func TestNothingIsSavedUnderOlderRules(t *testing.T) {
 	b := idleFilesBench(t)
-	b.state.Rules = rulesSavedFiles - 1
+	b.state.Rules = RulesSavedFiles - 1
 	b.put(filesOf("data/b", "x"), "data")
 	b.wantFiles(filesOf("data/a.db", "1", "data/a.db-wal", "2", "data/b", "x"))
 	if b.state.anySavedFiles() {

@@ -65,7 +65,7 @@ type WriteFiles struct {
 	Sender NodeRef
 
 	Claim uint64 // only for ToFiles
-	// Paths are those for which the set is complete. A put has them only if it is a restore, from rulesSavedFiles on.
+	// Paths are those for which the set is complete. A put has them only if it is a restore, from RulesSavedFiles on.
 	Paths   []string
 	Release ReleaseInfo
 	// Wait is how long the switch to a new release may wait for a quiet moment. It is NoWait under rules before
@@ -194,9 +194,9 @@ func (c *WriteFiles) finish(s *State, b *Bot, set fileset.Set) Result {
 	case c.To == ToRelease:
 		release := Release{ID: c.ID, ReleaseInfo: c.Release, Set: set, Migration: Migration{Command: c.Migrate}}
 		return b.addRelease(s, release, c.Wait)
-	case c.To == ToPut && s.hasRules(rulesSavedFiles) && b.isMigrating(): // it would undo the migration unnoticed
+	case c.To == ToPut && s.hasRules(RulesSavedFiles) && b.isMigrating(): // it would undo the migration unnoticed
 		return refused("a migration is using the files; try again when it has ended, or end it with `botnode rollback`")
-	case c.To == ToPut && s.hasRules(rulesSavedFiles):
+	case c.To == ToPut && s.hasRules(RulesSavedFiles):
 		return f.addPut(set, c.Paths)
 	case c.To == ToPut:
 		return f.addPut(set, nil)

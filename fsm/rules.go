@@ -72,7 +72,7 @@ var rulesOf = map[Kind]uint64{
 
 	KindSetAlertWebhook: rulesSettings,
 
-	KindAgeSavedFiles: rulesSavedFiles,
+	KindAgeSavedFiles: RulesSavedFiles,
 	KindNoteBackup:    RulesBackupFacts,
 
 	KindErase:        rulesErasure,
@@ -134,6 +134,10 @@ const RulesSharedWait = 10
 // the bot has created in a release.
 const RulesNewFileLinks = 10
 
+// RulesSavedFiles are the first rules under which the files that a migration or a put replaces are kept, and a put may
+// replace whole paths.
+const RulesSavedFiles = 10
+
 // RulesBackupFacts are the first rules under which the state knows its newest backups, the time of its last erasure,
 // and the releases that were rolled back.
 const RulesBackupFacts = 10
@@ -187,7 +191,6 @@ const (
 	rulesPutOnTrial   = 9 // a put of files doesn't end the trial of a release that has crashed
 
 	rulesFullDisk       = 10 // a worker avoids the nodes whose disks are full
-	rulesSavedFiles     = 10 // the files that a migration or a put replaces are kept, and a put may replace whole paths
 	rulesPlainNames     = 10 // the values of some names aren't hidden in a worker's output
 	rulesLastingCanary  = 10 // a canary outlasts a stop of the worker, and the next deploy cancels its release
 	rulesRelaunch       = 10 // a part that a manager asks for again waits for the offers of all supervisors
