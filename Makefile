@@ -38,7 +38,7 @@ test-long:
 # come first.
 RACED = ./proxy/... ./shard/... ./consensus/... ./fsm/... ./cache/... ./discord/... ./internal/... \
 	./transport/... ./membership/... ./worker/controller
-SERIAL = /(shard/protocol|internal/kvjson|internal/testkit/layout|internal/author/crontab)$$
+SERIAL = /(shard/protocol|internal/input/kvjson|internal/testkit/layout|internal/author/crontab)$$
 
 # A race's report needs no data for debuggers.
 RACE = -race -gcflags=all=-dwarf=false $$(go list $(RACED) | grep -Ev '$(SERIAL)')

@@ -14,7 +14,7 @@ import (
 
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/internal/author/cacheview"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 	"github.com/botnode/botnode/shard"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/botnode/botnode/internal/author/commands"
 	"github.com/botnode/botnode/internal/author/options"
 	"github.com/botnode/botnode/internal/author/routes"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/story"
 )
 
 // Slash registers a slash command, or a subcommand if in is a group with a name. The fields of the struct T are its

@@ -21,9 +21,9 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/author/payload"
 	"github.com/botnode/botnode/internal/author/restclient"
-	"github.com/botnode/botnode/internal/deferral"
-	"github.com/botnode/botnode/internal/jsonscan"
-	"github.com/botnode/botnode/internal/origin"
+	"github.com/botnode/botnode/internal/events/deferral"
+	"github.com/botnode/botnode/internal/events/jsonscan"
+	"github.com/botnode/botnode/internal/events/origin"
 	"github.com/botnode/botnode/shard"
 )
 

@@ -15,8 +15,8 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/author/interactions"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/plural"
+	"github.com/botnode/botnode/internal/base/plural"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // Scope says whose uses of a command count together, for [Cooldown] and [MaxConcurrent].

@@ -12,8 +12,8 @@ import (
 	"github.com/botnode/botnode/internal/author/interactions"
 	"github.com/botnode/botnode/internal/author/messages"
 	"github.com/botnode/botnode/internal/author/refusal"
-	"github.com/botnode/botnode/internal/deferral"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/deferral"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // send is the timer function that sends a stored announcement, and then announces the next answer, if there is one.

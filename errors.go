@@ -19,7 +19,7 @@ import (
 	"github.com/botnode/botnode/internal/author/drafts"
 	"github.com/botnode/botnode/internal/author/interactions"
 	"github.com/botnode/botnode/internal/author/refusal"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 	"github.com/botnode/botnode/shard"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/author/commands"
-	"github.com/botnode/botnode/internal/stack"
+	"github.com/botnode/botnode/internal/diagnostics/stack"
 )
 
 // Group applies its options to everything that is registered in it. [Bot.With] returns a group that does only that.

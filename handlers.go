@@ -15,8 +15,8 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/author/interactions"
 	"github.com/botnode/botnode/internal/author/payload"
-	"github.com/botnode/botnode/internal/stack"
-	"github.com/botnode/botnode/internal/suggest"
+	"github.com/botnode/botnode/internal/diagnostics/stack"
+	"github.com/botnode/botnode/internal/input/suggest"
 	"github.com/botnode/botnode/shard"
 	"github.com/botnode/botnode/shard/protocol"
 )

@@ -14,7 +14,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/author/messages"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // Interaction is the context of one run of a handler for a command, a component, a modal or an autocompletion. It has

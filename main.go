@@ -20,7 +20,7 @@ import (
 	"github.com/botnode/botnode/cli/scaffold"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/author/settings"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 	"github.com/botnode/botnode/node"
 )
 

@@ -16,8 +16,8 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/author/questions"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/shard"
 	"github.com/botnode/botnode/shard/protocol"
 )

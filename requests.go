@@ -16,7 +16,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/author/chunks"
 	"github.com/botnode/botnode/internal/author/restclient"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/replica"
 )

@@ -21,9 +21,9 @@ import (
 	"github.com/botnode/botnode/internal/author/payload"
 	"github.com/botnode/botnode/internal/author/refusal"
 	"github.com/botnode/botnode/internal/author/restclient"
-	"github.com/botnode/botnode/internal/logthrottle"
-	"github.com/botnode/botnode/internal/stack"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/logthrottle"
+	"github.com/botnode/botnode/internal/diagnostics/stack"
+	"github.com/botnode/botnode/internal/diagnostics/story"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/shard"
 )

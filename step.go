@@ -20,7 +20,7 @@ import (
 	"github.com/botnode/botnode/internal/author/inherited"
 	"github.com/botnode/botnode/internal/author/refusal"
 	"github.com/botnode/botnode/internal/author/stored"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/shard"
 )
 

@@ -16,8 +16,8 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/author/drafts"
 	"github.com/botnode/botnode/internal/author/stored"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/logthrottle"
+	"github.com/botnode/botnode/internal/diagnostics/logthrottle"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/replica"
 )
 

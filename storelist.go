@@ -10,7 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/logthrottle"
+	"github.com/botnode/botnode/internal/diagnostics/logthrottle"
 )
 
 // Range selects keys of the store. Keys are ordered by their bytes, so "10" comes before "9": pad numbers with zeros.

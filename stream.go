@@ -19,7 +19,7 @@ import (
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/internal/author/messages"
 	"github.com/botnode/botnode/internal/author/refusal"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // streamPace is the pause between two updates. Discord allows about five edits in five seconds.

@@ -17,7 +17,7 @@ import (
 	"github.com/botnode/botnode/botnodetest"
 	"github.com/botnode/botnode/cli"
 	"github.com/botnode/botnode/cli/dev"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/testkit/simbot"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"

@@ -16,9 +16,9 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/author/stored"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/jsonscan"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/events/jsonscan"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/shard"
 )

@@ -7,8 +7,8 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/jsonscan"
-	"github.com/botnode/botnode/internal/logthrottle"
+	"github.com/botnode/botnode/internal/diagnostics/logthrottle"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // This file warns of registrations that are probably mistakes: options that have no effect where they are given, and

@@ -6,8 +6,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/metrics"
+	"github.com/botnode/botnode/internal/diagnostics/metrics"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // These names were released in this package and keep working. Nothing is added here: new code imports package api.

@@ -14,9 +14,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/access"
-	"github.com/botnode/botnode/internal/authlimit"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/network/authlimit"
+	"github.com/botnode/botnode/internal/operator/access"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // authenticator authenticates and authorizes requests.

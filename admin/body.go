@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/textfile"
+	"github.com/botnode/botnode/internal/input/textfile"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // body decodes a JSON object into the struct that v points to; an empty body leaves it unchanged. Unknown

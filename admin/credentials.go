@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // credentialKind is a kind of secret that the cluster shows once, keeping only its name and hash.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // deadLetterBatch is how many dead letters are retried or dropped together. The commands of a batch share entries of

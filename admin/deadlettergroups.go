@@ -13,7 +13,7 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/admin/internal/wire"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errpattern"
+	"github.com/botnode/botnode/internal/diagnostics/errpattern"
 )
 
 // maxGroupPage is how many groups of dead letters are listed at a time.

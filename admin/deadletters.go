@@ -10,8 +10,8 @@ import (
 	"github.com/botnode/botnode/admin/internal/wire"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/origin"
+	"github.com/botnode/botnode/internal/events/origin"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // letterOf describes a dead letter.

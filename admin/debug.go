@@ -10,7 +10,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // Debugger collects diagnostics of a cluster, as far as one node can.

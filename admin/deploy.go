@@ -15,8 +15,8 @@ import (
 	"github.com/botnode/botnode/admin/filelist"
 	"github.com/botnode/botnode/admin/internal/wire"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // The longest command of a release, be it the bot's or one for a shell, and the longest commit name, in bytes.

@@ -43,7 +43,8 @@ func captures(pattern, text string) (all []string) {
 // request that takes a parameter's name.
 func TestPageHasEveryParameter(t *testing.T) {
 	t.Parallel()
-	page, code := readAll(t, apiPage), readAll(t, "*.go", "internal/wire/*.go", "../internal/metrics/handler.go")
+	page := readAll(t, apiPage)
+	code := readAll(t, "*.go", "internal/wire/*.go", "../internal/diagnostics/metrics/handler.go")
 	code = strings.ReplaceAll(code, ".Tag.Get(", "") // reads a struct's tag
 	getters := append(captures(`func \(q \*request\) (\w+)\(names? `, code), "Get", "Has", "Values", "FormValue")
 	names := captures(`"(Botnode-\w+)"`, code)

@@ -11,9 +11,9 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/envfile"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/input/envfile"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 	"github.com/botnode/botnode/worker/link"
 )
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // A restore of files is a put with the right and the consent that the restore of a whole backup needs, which can bring

@@ -8,7 +8,7 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/plural"
+	"github.com/botnode/botnode/internal/base/plural"
 )
 
 // pendingOf counts, by bot, the events of a user or guild that handlers haven't finished yet. They are counted before

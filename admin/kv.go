@@ -15,8 +15,8 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/admin/internal/wire"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/kvjson"
+	"github.com/botnode/botnode/internal/input/kvjson"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // kvPath is where keys begin in a path.

@@ -6,10 +6,10 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/authlimit"
 	"github.com/botnode/botnode/internal/author/questions"
-	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/internal/kvjson"
+	"github.com/botnode/botnode/internal/input/kvjson"
+	"github.com/botnode/botnode/internal/network/authlimit"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // Limits lists the limits of a cluster's store and admin API. Each row has what is limited, the

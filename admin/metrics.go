@@ -5,7 +5,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/metrics"
+	"github.com/botnode/botnode/internal/diagnostics/metrics"
 	"github.com/botnode/botnode/replica"
 )
 

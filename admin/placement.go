@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"github.com/botnode/botnode/admin/internal/wire"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // Placer moves shards to where an operator wants them.

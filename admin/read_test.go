@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 func TestFreshnessHeaders(t *testing.T) {

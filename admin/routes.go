@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // route is one row of the table of routes.

@@ -14,8 +14,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/connlimit"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/network/connlimit"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/trust"
 )
 

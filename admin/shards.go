@@ -8,8 +8,8 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // Sessions starts and ends shards' sessions at Discord at an operator's request.

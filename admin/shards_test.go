@@ -11,7 +11,7 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/admin/internal/wire"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 const testResume = `{"schema":1,"bot":"default","shard":3,"total":4,"session_id":"s","resume_url":"wss://r","seq":7,"guilds":1}`

@@ -12,7 +12,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // hintOnlyWorkers is the cure for the bots that botnode doesn't start, and so can't stop or restart.

@@ -8,7 +8,7 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/admin/internal/wire"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errpattern"
+	"github.com/botnode/botnode/internal/diagnostics/errpattern"
 )
 
 // seesText reports whether the sender may read events. The same right is needed to read errors and a worker's output,

@@ -12,8 +12,8 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/admin/internal/wire"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/suggest"
+	"github.com/botnode/botnode/internal/input/suggest"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 func timerOf(bot string, t fsm.Timer) api.Timer {

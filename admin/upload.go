@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/internal/filetar"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/filetar"
 	"github.com/botnode/botnode/trust"
 )
 
@@ -109,13 +109,13 @@ func (q *request) archive(base fileset.Set, maxBytes int64) (fileset.Set, error)
 // writeFiles commits set in parts, and returns the upload's number. It goes on even if the client disconnects, because
 // half an upload would stay in every node's memory.
 func (q *request) writeFiles(cmd *fsm.WriteFiles, base, set fileset.Set) (uint64, error) {
-	for part := range cmd.Parts(base, set) {
-		res, err := q.state.Command(q.shutdown, part)
+	for write := range cmd.Commands(base, set) {
+		res, err := q.state.Command(q.shutdown, write)
 		for try := 1; try < partTries && errors.Is(err, errs.ErrUnknownOutcome); try++ {
 			if pause.For(q.shutdown, partPause) != nil {
 				break
 			}
-			again, failed := q.state.Command(q.shutdown, part)
+			again, failed := q.state.Command(q.shutdown, write)
 			if !errors.Is(failed, errs.ErrNoQuorum) { // after ErrNoQuorum, the first outcome is still unknown
 				res = again
 				err = failed

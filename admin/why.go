@@ -8,8 +8,8 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/userinput"
+	"github.com/botnode/botnode/internal/input/userinput"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // maxStories is the most stories in an answer.

@@ -16,7 +16,7 @@ import (
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/botnodesql"
 	"github.com/botnode/botnode/botnodetest"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 var (

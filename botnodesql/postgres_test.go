@@ -20,7 +20,7 @@ import (
 
 	_ "github.com/lib/pq"
 
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // server is the PostgreSQL of all tests. The first that needs it starts it.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // timeoutTick is the unit in which a step's timeout is counted. A stall of the process, however long, uses up at most

@@ -1,6 +1,6 @@
 package cache
 
-import "github.com/botnode/botnode/internal/jsonscan"
+import "github.com/botnode/botnode/internal/events/jsonscan"
 
 // effect is what one type of event does to the cache. An event of a guild applies only if the bot is in that guild,
 // because an event that arrives after the guild's removal must not leave behind something that nothing would ever

@@ -3,7 +3,7 @@ package cache
 import (
 	"slices"
 
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // channelDelete removes a channel with its threads.

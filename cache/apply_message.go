@@ -1,6 +1,6 @@
 package cache
 
-import "github.com/botnode/botnode/internal/jsonscan"
+import "github.com/botnode/botnode/internal/events/jsonscan"
 
 // messageCreate stores a message, its author and the members that it mentions. Messages outside
 // guilds are cached, too.

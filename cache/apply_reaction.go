@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // This file keeps the reactions of cached messages current, by editing the messages' raw JSON.

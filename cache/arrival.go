@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // Arrival is the progress of a GUILD_CREATE or GUILD_DELETE that is so large that it is applied in steps. The zero

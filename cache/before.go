@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // change says which kind of object an update or delete event is about, and how to find that object in the cache.

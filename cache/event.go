@@ -1,6 +1,6 @@
 package cache
 
-import "github.com/botnode/botnode/internal/jsonscan"
+import "github.com/botnode/botnode/internal/events/jsonscan"
 
 // event is one dispatch event after it has been scanned. It holds the JSON members of d that any effect reads, as raw
 // values. A member that is absent is nil.

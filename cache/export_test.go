@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // moved applies the export of a shard's guilds in a to b, and returns how many

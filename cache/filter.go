@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // The bounds of a filter. They are needed because the state machine evaluates the filter for every object of its kind.

@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // MemberChoice says which of the cached members of a guild AppendGuildCreate lists.

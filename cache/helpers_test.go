@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // everything keeps all kinds.

@@ -1,6 +1,6 @@
 package cache
 
-import "github.com/botnode/botnode/internal/jsonscan"
+import "github.com/botnode/botnode/internal/events/jsonscan"
 
 // Effects are the optional changes to the caches that newer rules have introduced. The rules are the version of the
 // state machine's behaviour, which all nodes raise at the same log entry. The caller sets the effects with Follow

@@ -3,8 +3,8 @@ package cache
 import (
 	"encoding/binary"
 
-	"github.com/botnode/botnode/internal/jsonscan"
-	"github.com/botnode/botnode/internal/varint"
+	"github.com/botnode/botnode/internal/base/varint"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // Sliced is what one pass over an event's data finds.

@@ -4,7 +4,7 @@ import (
 	"bytes"
 
 	"github.com/botnode/botnode/cache/internal/packed"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // noFields leaves no field of a patch out.

@@ -10,8 +10,8 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/cli/setup"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/backupfile"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/storage/backupfile"
 )
 
 // This file tells the user what a restore is about to change.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 func TestARestoreShowsFilesAndReleases(t *testing.T) {

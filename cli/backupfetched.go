@@ -6,9 +6,9 @@ import (
 	"io"
 	"os"
 
-	"github.com/botnode/botnode/internal/backupfile"
-	"github.com/botnode/botnode/internal/disk"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/storage/backupfile"
+	"github.com/botnode/botnode/internal/storage/disk"
 	"github.com/botnode/botnode/node/backup"
 )
 

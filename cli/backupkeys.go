@@ -9,8 +9,8 @@ import (
 	"io/fs"
 	"strings"
 
-	"github.com/botnode/botnode/internal/backupfile"
-	"github.com/botnode/botnode/internal/textfile"
+	"github.com/botnode/botnode/internal/input/textfile"
+	"github.com/botnode/botnode/internal/storage/backupfile"
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/trust"
 )

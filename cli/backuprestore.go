@@ -11,9 +11,9 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/cli/setup"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/backupfile"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/plural"
+	"github.com/botnode/botnode/internal/base/plural"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/storage/backupfile"
 	"github.com/botnode/botnode/node/backup"
 )
 

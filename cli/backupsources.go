@@ -14,10 +14,10 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/cli/setup"
-	"github.com/botnode/botnode/internal/backupfile"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/offsite"
-	"github.com/botnode/botnode/internal/project"
+	"github.com/botnode/botnode/internal/hosts/project"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/storage/backupfile"
+	"github.com/botnode/botnode/internal/storage/offsite"
 	"github.com/botnode/botnode/node/backup"
 )
 

@@ -16,8 +16,8 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/suggest"
-	"github.com/botnode/botnode/internal/userinput"
+	"github.com/botnode/botnode/internal/input/suggest"
+	"github.com/botnode/botnode/internal/input/userinput"
 	"github.com/botnode/botnode/worker/link"
 )
 

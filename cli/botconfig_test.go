@@ -15,7 +15,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/userinput"
+	"github.com/botnode/botnode/internal/input/userinput"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/cluster"
 )

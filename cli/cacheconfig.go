@@ -14,8 +14,8 @@ import (
 
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/suggest"
-	"github.com/botnode/botnode/internal/userinput"
+	"github.com/botnode/botnode/internal/input/suggest"
+	"github.com/botnode/botnode/internal/input/userinput"
 )
 
 // cacheKeys are the keys in the policy for one kind of cached object. max is short for max_count.

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 

@@ -14,9 +14,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/outbound"
-	"github.com/botnode/botnode/internal/proctable"
+	"github.com/botnode/botnode/internal/network/outbound"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/system/proctable"
 	"github.com/botnode/botnode/node"
 )
 

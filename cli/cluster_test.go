@@ -17,7 +17,7 @@ import (
 
 	"github.com/botnode/botnode/cli"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/testcluster"
 	"github.com/botnode/botnode/internal/testkit/testproc"

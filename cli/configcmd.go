@@ -21,8 +21,8 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/plural"
-	"github.com/botnode/botnode/internal/userinput"
+	"github.com/botnode/botnode/internal/base/plural"
+	"github.com/botnode/botnode/internal/input/userinput"
 	"github.com/botnode/botnode/worker/link"
 )
 

@@ -11,9 +11,9 @@ import (
 	"github.com/goccy/go-yaml/ast"
 	"github.com/spf13/pflag"
 
-	"github.com/botnode/botnode/internal/suggest"
-	"github.com/botnode/botnode/internal/textfile"
-	"github.com/botnode/botnode/internal/userinput"
+	"github.com/botnode/botnode/internal/input/suggest"
+	"github.com/botnode/botnode/internal/input/textfile"
+	"github.com/botnode/botnode/internal/input/userinput"
 )
 
 // file is a configuration file: this node's keys, and the bots.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/userinput"
+	"github.com/botnode/botnode/internal/input/userinput"
 	"github.com/botnode/botnode/node/status"
 	"github.com/botnode/botnode/worker/link"
 )

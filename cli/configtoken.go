@@ -8,8 +8,8 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"github.com/botnode/botnode/internal/configfile"
-	"github.com/botnode/botnode/internal/filekind"
+	"github.com/botnode/botnode/internal/input/configfile"
+	"github.com/botnode/botnode/internal/workerfiles/filekind"
 )
 
 // configFolders are where bots keep a file such as config.json.

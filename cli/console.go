@@ -20,8 +20,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/browser"
-	"github.com/botnode/botnode/internal/tunnel"
+	"github.com/botnode/botnode/internal/hosts/tunnel"
+	"github.com/botnode/botnode/internal/system/browser"
 )
 
 // consoleCommand returns `botnode console`.

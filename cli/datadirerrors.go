@@ -7,8 +7,8 @@ import (
 
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/consensus/store"
-	"github.com/botnode/botnode/internal/datakey"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/storage/datakey"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/backup"

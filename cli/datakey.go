@@ -7,7 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/internal/datakey"
+	"github.com/botnode/botnode/internal/storage/datakey"
 	"github.com/botnode/botnode/node"
 )
 

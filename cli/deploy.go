@@ -14,9 +14,9 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/admin/deployphase"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/access"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/pack"
+	"github.com/botnode/botnode/internal/operator/access"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/workerfiles/pack"
 )
 
 // deployCommands manage the code of a bot's worker.

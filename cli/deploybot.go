@@ -12,11 +12,11 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/cli/setup/pm2"
-	"github.com/botnode/botnode/internal/configfile"
-	"github.com/botnode/botnode/internal/envfile"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/filekind"
-	"github.com/botnode/botnode/internal/project"
+	"github.com/botnode/botnode/internal/hosts/project"
+	"github.com/botnode/botnode/internal/input/configfile"
+	"github.com/botnode/botnode/internal/input/envfile"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/workerfiles/filekind"
 )
 
 // This file keeps the copy of a bot's folder, which has become another bot, from replacing the first bot's code.

@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/project"
+	"github.com/botnode/botnode/internal/hosts/project"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 func TestADeployWithAnotherBotsTokenAsks(t *testing.T) {

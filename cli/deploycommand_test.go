@@ -14,8 +14,8 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/project"
+	"github.com/botnode/botnode/internal/hosts/project"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 func (b *deployBed) nameCommand(yaml string) {
@@ -116,7 +116,7 @@ func TestHeldRulesRefuseANewCommand(t *testing.T) {
 
 		part := fsm.WriteFiles{Bot: DefaultBot, To: fsm.ToRelease, Rev: 1, ID: 9}
 		part.Release.Command = []string{"node"}
-		for cmd := range part.Parts(b.current().Set, b.current().Set) {
+		for cmd := range part.Commands(b.current().Set, b.current().Set) {
 			_, err := b.lab.Node("joe").Command(b.ctx, cmd)
 			if err == nil || !strings.Contains(err.Error(), "rules version 10") {
 				t.Errorf("the state has taken a command under the old rules: %v", err)

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/envfile"
-	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/internal/pack"
+	"github.com/botnode/botnode/internal/input/envfile"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/pack"
 )
 
 // explainEnvFile tells the user which values of the folder's .env the bot doesn't get, if the cluster has that file, or

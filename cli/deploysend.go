@@ -10,11 +10,11 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/internal/filetar"
-	"github.com/botnode/botnode/internal/pack"
-	"github.com/botnode/botnode/internal/plural"
+	"github.com/botnode/botnode/internal/base/plural"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/filetar"
+	"github.com/botnode/botnode/internal/workerfiles/pack"
 )
 
 // pack reads a bot's folder into r.packed, and returns what the cluster has of its releases.

@@ -13,9 +13,9 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/botnode/botnode/internal/bundle"
-	"github.com/botnode/botnode/internal/logtail"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/diagnostics/bundle"
+	"github.com/botnode/botnode/internal/diagnostics/logtail"
 )
 
 // maxLogTail is how much of its log a node keeps in memory, in bytes.

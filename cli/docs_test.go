@@ -15,8 +15,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/botnode/botnode/admin"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/metrics"
+	"github.com/botnode/botnode/internal/diagnostics/metrics"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/node/report"
 	"github.com/botnode/botnode/proxy"
 	"github.com/botnode/botnode/transport"
@@ -179,7 +179,10 @@ func limits() [][3]string {
 // TestLimitsSayWhatIsSaid: the words in the table of limits are those of a refusal.
 func TestLimitsSayWhatIsSaid(t *testing.T) {
 	var code strings.Builder
-	for _, dir := range []string{"admin", "fsm", "node", "proxy", "proxy/api", "internal/kvjson", "internal/errs", "internal/filetar"} {
+	for _, dir := range []string{
+		"admin", "fsm", "node", "proxy", "proxy/api",
+		"internal/input/kvjson", "internal/operator/errs", "internal/workerfiles/filetar",
+	} {
 		files, err := filepath.Glob(filepath.Join("..", dir, "*.go"))
 		must(t, err)
 		for _, path := range files {

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/botnode/botnode/internal/configfile"
-	"github.com/botnode/botnode/internal/envfile"
+	"github.com/botnode/botnode/internal/input/configfile"
+	"github.com/botnode/botnode/internal/input/envfile"
 )
 
 // envFile is the file in which most bots keep their token. The node reads nothing else from the file, because the other

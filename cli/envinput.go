@@ -9,8 +9,8 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/envfile"
-	"github.com/botnode/botnode/internal/textfile"
+	"github.com/botnode/botnode/internal/input/envfile"
+	"github.com/botnode/botnode/internal/input/textfile"
 	"github.com/botnode/botnode/worker/link"
 )
 

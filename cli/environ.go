@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // environ reads a variable of the environment.

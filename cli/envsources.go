@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/envfile"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/input/envfile"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // This file tells the user when a name is both a variable of `botnode env` and in the bot's .env. The variable wins

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/botnode/botnode/internal/suggest"
+	"github.com/botnode/botnode/internal/input/suggest"
 )
 
 // variablePrefix begins the names of botnode's environment variables.

@@ -12,10 +12,10 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/origin"
-	"github.com/botnode/botnode/internal/plural"
-	"github.com/botnode/botnode/internal/redact"
+	"github.com/botnode/botnode/internal/base/plural"
+	"github.com/botnode/botnode/internal/diagnostics/redact"
+	"github.com/botnode/botnode/internal/events/origin"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // errorsCommand lists the bot's errors, or shows one group in full.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/suggest"
+	"github.com/botnode/botnode/internal/input/suggest"
 )
 
 // errStopping is why a node ends a followed stream.

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/access"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/access"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // execCommand returns `botnode exec`.

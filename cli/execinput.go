@@ -8,7 +8,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // leaseEvery is how often `botnode exec` tells the node that its user is still there, and how large the terminal is.

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/pflag"
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/internal/datakey"
-	"github.com/botnode/botnode/internal/durable"
-	"github.com/botnode/botnode/internal/userinput"
+	"github.com/botnode/botnode/internal/input/userinput"
+	"github.com/botnode/botnode/internal/storage/datakey"
+	"github.com/botnode/botnode/internal/storage/durable"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/trust"
 )

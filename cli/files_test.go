@@ -14,7 +14,7 @@ import (
 
 	"github.com/botnode/botnode/cli"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // TestImportIsAllOrNothing imports a file that takes several requests: first with a fault in its last key.

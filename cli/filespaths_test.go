@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // restartsWith ends a copy for a change of the paths. The next copy then commits files, each with its path as content.
@@ -25,8 +25,8 @@ func (b *deployBed) restartsWith(old uint64, files ...string) func() {
 			changes[path] = &fileset.File{Path: path, Contents: fileset.Of([]byte(path))}
 		}
 		cut := fsm.WriteFiles{Bot: DefaultBot, Rev: f.Rev + 1, ID: old, Claim: 1, Paths: f.InForce}
-		for part := range cut.Parts(f.Set, f.Set.With(changes)) {
-			b.commit(part)
+		for write := range cut.Commands(f.Set, f.Set.With(changes)) {
+			b.commit(write)
 		}
 		b.ready(old + 1)
 	}

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // editInPlace warns of the way by `files get`, an edit and `files put`, while the bot runs.

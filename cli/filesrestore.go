@@ -14,10 +14,10 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/admin/filelist"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/filekind"
-	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/internal/pack"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/workerfiles/filekind"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/pack"
 )
 
 // shownChanges is how many changed files a restore lists.

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // writes commits files as the worker's, from pairs of a path and its contents.
@@ -21,8 +21,8 @@ func (b *deployBed) writes(pairs ...string) {
 	b.commit(&fsm.ClaimFiles{Bot: DefaultBot, Node: b.lab.Node("joe").Self(), Rev: b.files().Rev, Claim: 1})
 	f := b.files()
 	head := fsm.WriteFiles{Bot: DefaultBot, To: fsm.ToFiles, Rev: f.Rev, ID: f.Rev, Claim: 1, Paths: f.InForce}
-	for part := range head.Parts(f.Set, fileset.Set{}.With(changes)) {
-		b.commit(part)
+	for write := range head.Commands(f.Set, fileset.Set{}.With(changes)) {
+		b.commit(write)
 	}
 }
 

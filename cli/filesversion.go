@@ -12,10 +12,10 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/admin/filelist"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/backupfile"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/internal/filetar"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/storage/backupfile"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/filetar"
 )
 
 const hintBackupList = "`botnode backup list` shows what there is"

@@ -13,11 +13,11 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/admin/deployphase"
 	"github.com/botnode/botnode/admin/filelist"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/internal/filetar"
-	"github.com/botnode/botnode/internal/pack"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/filetar"
+	"github.com/botnode/botnode/internal/workerfiles/pack"
 )
 
 func (a fileCommands) put() *cobra.Command {

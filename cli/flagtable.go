@@ -3,8 +3,8 @@ package cli
 import (
 	"time"
 
-	"github.com/botnode/botnode/internal/botlog"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/botlog"
+	"github.com/botnode/botnode/internal/diagnostics/story"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/status"
 	"github.com/botnode/botnode/worker"

@@ -4,7 +4,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/botnode/botnode/internal/userinput"
+	"github.com/botnode/botnode/internal/input/userinput"
 )
 
 // normalizeFlagValues applies normalizeFlagValue to the flags of a command and its subcommands.

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // reconnectAfter is how long a command that follows something waits before it asks its node again.

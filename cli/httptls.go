@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/outbound"
-	"github.com/botnode/botnode/internal/textfile"
+	"github.com/botnode/botnode/internal/input/textfile"
+	"github.com/botnode/botnode/internal/network/outbound"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // clientWithCA returns an HTTP client that trusts only the authorities in a file.

@@ -14,9 +14,9 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/kvjson"
-	"github.com/botnode/botnode/internal/plural"
+	"github.com/botnode/botnode/internal/base/plural"
+	"github.com/botnode/botnode/internal/input/kvjson"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // An import sends importConcurrency requests at a time, each with at most importKeys keys and importBytes bytes. The

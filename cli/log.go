@@ -11,7 +11,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
-	"github.com/botnode/botnode/internal/logqueue"
+	"github.com/botnode/botnode/internal/diagnostics/logqueue"
 )
 
 // logConfig holds the values of --log-level and --log-format.

@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/botlog"
-	"github.com/botnode/botnode/internal/pause"
-	"github.com/botnode/botnode/internal/redact"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/diagnostics/botlog"
+	"github.com/botnode/botnode/internal/diagnostics/redact"
 )
 
 // logsPollEvery is how often `botnode logs -f` asks for new lines.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // clockMargin is how much earlier an older node is asked to begin. It takes only an age, which it counts back from its

@@ -10,7 +10,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
-	"github.com/botnode/botnode/internal/metrics"
+	"github.com/botnode/botnode/internal/diagnostics/metrics"
 	"github.com/botnode/botnode/internal/testkit/certtest"
 	"github.com/botnode/botnode/internal/testkit/testproc"
 	"github.com/botnode/botnode/internal/testkit/wait"

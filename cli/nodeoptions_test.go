@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/testkit/testproc"
 	"github.com/botnode/botnode/membership"
 )

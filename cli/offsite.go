@@ -5,7 +5,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/botnode/botnode/internal/offsite"
+	"github.com/botnode/botnode/internal/storage/offsite"
 	"github.com/botnode/botnode/node/backup"
 )
 

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/botnode/botnode/internal/durable"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/storage/durable"
 )
 
 // outFlag adds --out to a command whose output is confidential. The flag is safer than a shell's >, which keeps the

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // The lines are what npm's script for PowerShell passes on.

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // This file asks for a secret at a terminal. What the prompt leaves unread goes to the shell, which would run the

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"unicode"
 
-	"github.com/botnode/botnode/internal/textfile"
-	"github.com/botnode/botnode/internal/userinput"
+	"github.com/botnode/botnode/internal/input/textfile"
+	"github.com/botnode/botnode/internal/input/userinput"
 	"github.com/botnode/botnode/trust"
 )
 

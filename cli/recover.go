@@ -11,9 +11,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/consensus/store"
-	"github.com/botnode/botnode/internal/backupfile"
-	"github.com/botnode/botnode/internal/datakey"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/storage/backupfile"
+	"github.com/botnode/botnode/internal/storage/datakey"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node/backup"
 )

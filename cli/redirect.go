@@ -12,7 +12,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/internal/durable"
+	"github.com/botnode/botnode/internal/storage/durable"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/transport"
 )

@@ -8,7 +8,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/internal/durable"
+	"github.com/botnode/botnode/internal/storage/durable"
 	"github.com/botnode/botnode/node"
 )
 

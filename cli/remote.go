@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/tunnel"
+	"github.com/botnode/botnode/internal/hosts/tunnel"
 )
 
 // Timeouts of requests to a node.

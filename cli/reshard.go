@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/pause"
-	"github.com/botnode/botnode/internal/plural"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/base/plural"
 )
 
 // reshardEvery is how often the progress is polled.

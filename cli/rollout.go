@@ -9,9 +9,9 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/admin/deployphase"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/pack"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/workerfiles/pack"
 )
 
 // The exit codes of a deploy that has failed.

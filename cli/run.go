@@ -16,10 +16,10 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/admin"
-	"github.com/botnode/botnode/internal/crash"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/outbound"
-	"github.com/botnode/botnode/internal/redact"
+	"github.com/botnode/botnode/internal/diagnostics/redact"
+	"github.com/botnode/botnode/internal/network/outbound"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/system/crash"
 	"github.com/botnode/botnode/worker"
 )
 

@@ -20,9 +20,9 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/cli/setup"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/pack"
-	"github.com/botnode/botnode/internal/ssh"
+	"github.com/botnode/botnode/internal/hosts/ssh"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/workerfiles/pack"
 )
 
 // setupCommand returns `botnode setup`. This file reads its command line, and package setup does the work.

@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/plural"
-	"github.com/botnode/botnode/internal/textfile"
+	"github.com/botnode/botnode/internal/base/plural"
+	"github.com/botnode/botnode/internal/input/textfile"
 )
 
 func (a shardCommands) disconnectCommand() *cobra.Command {

@@ -10,9 +10,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/internal/author/settings"
-	"github.com/botnode/botnode/internal/logtail"
-	"github.com/botnode/botnode/internal/offsite"
-	"github.com/botnode/botnode/internal/redact"
+	"github.com/botnode/botnode/internal/diagnostics/logtail"
+	"github.com/botnode/botnode/internal/diagnostics/redact"
+	"github.com/botnode/botnode/internal/storage/offsite"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/worker"
 	"github.com/botnode/botnode/worker/files"

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/pflag"
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/project"
+	"github.com/botnode/botnode/internal/hosts/project"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // This file is for the user who types `botnode start` after `botnode stop`, as he would with pm2.

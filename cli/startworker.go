@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/pflag"
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/redact"
+	"github.com/botnode/botnode/internal/diagnostics/redact"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/worker"
 	"github.com/botnode/botnode/worker/link"

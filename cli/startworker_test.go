@@ -18,7 +18,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/testkit/certtest"
 	"github.com/botnode/botnode/internal/testkit/testproc"
 	"github.com/botnode/botnode/internal/testkit/wait"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/plural"
+	"github.com/botnode/botnode/internal/base/plural"
 	"github.com/botnode/botnode/node/status"
 )
 

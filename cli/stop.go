@@ -13,9 +13,9 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/pause"
-	"github.com/botnode/botnode/internal/plural"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/base/plural"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 const hintResume = "`botnode resume` starts it"

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/story"
 )
 
 func TestStoryLimits(t *testing.T) {

@@ -12,10 +12,10 @@ import (
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/project"
-	"github.com/botnode/botnode/internal/ssh"
-	"github.com/botnode/botnode/internal/tunnel"
+	"github.com/botnode/botnode/internal/hosts/project"
+	"github.com/botnode/botnode/internal/hosts/ssh"
+	"github.com/botnode/botnode/internal/hosts/tunnel"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // The annotations of commands that findTarget treats in a special way.

@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/project"
-	"github.com/botnode/botnode/internal/ssh"
+	"github.com/botnode/botnode/internal/hosts/project"
+	"github.com/botnode/botnode/internal/hosts/ssh"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // saveProjects fills a folder with bots' folders, and with a configuration folder that has the tokens of "mine".

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/internal/userinput"
+	"github.com/botnode/botnode/internal/input/userinput"
 )
 
 // typedTime is a time that the user has typed. It stands for the whole of the day, minute or second that it names.

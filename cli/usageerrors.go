@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/botnode/botnode/internal/suggest"
+	"github.com/botnode/botnode/internal/input/suggest"
 )
 
 // markUsageErrors turns cobra's argument errors into usage errors for c and its subcommands, including an

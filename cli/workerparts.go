@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // restartPart restarts one part of the worker, and waits for the outcome.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/plural"
+	"github.com/botnode/botnode/internal/base/plural"
 )
 
 func (a workerCommands) show(w api.Worker) {

@@ -10,9 +10,9 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/testkit/wait"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // statusBed also plays the keepers of the files and the releases.
@@ -41,8 +41,8 @@ func (b statusBed) write(w fsm.WriteFiles, path string) {
 	base, rev := b.base(w.To)
 	w.Bot, w.Rev = DefaultBot, rev
 	file := &fileset.File{Path: path, Contents: fileset.Of(fmt.Append(nil, w.ID))}
-	for part := range w.Parts(base, base.With(fileset.Changes{path: file})) {
-		b.commit(part)
+	for write := range w.Commands(base, base.With(fileset.Changes{path: file})) {
+		b.commit(write)
 	}
 }
 

@@ -6,13 +6,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/network/memnet"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-// TestVerifyTakesNoOldAnswer: what followers said to heartbeats that were sent before a call doesn't verify a leader that
-// has lost them since.
+// TestVerifyTakesNoOldAnswer: what followers said to heartbeats that were sent before a call doesn't verify a leader
+// that has lost them since.
 func TestVerifyTakesNoOldAnswer(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		c := newCluster(t, 3, func(o *Options) { o.Timeouts.Pace = 0 })

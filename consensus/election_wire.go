@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/botnode/botnode/internal/varint"
+	"github.com/botnode/botnode/internal/base/varint"
 )
 
 // reportVersion is the first byte of an encoded report.

@@ -14,8 +14,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/consensus/store"
-	"github.com/botnode/botnode/internal/datakey"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/storage/datakey"
 )
 
 // Machine is the replicated state machine.

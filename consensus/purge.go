@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // Encrypt turns encryption on: from now on all entries and snapshots are encrypted under Options.Key. Purge removes the

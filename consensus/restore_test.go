@@ -13,7 +13,7 @@ import (
 	"testing/iotest"
 	"testing/synctest"
 
-	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/network/memnet"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
@@ -276,9 +276,9 @@ func TestRestoreThatCameToNothingIsPassed(t *testing.T) {
 	})
 }
 
-// TestRestoreReachesADeposedLeader restores while a node is away whose log goes further than the others', with entries that
-// were never committed. Raft, having installed a snapshot below the end of such a log, takes that for its end still,
-// though it has removed it: it would refuse all that follows, and be sent the snapshot for ever.
+// TestRestoreReachesADeposedLeader restores while a node is away whose log goes further than the others', with entries
+// that were never committed. Raft, having installed a snapshot below the end of such a log, takes that for its end
+// still, though it has removed it: it would refuse all that follows, and be sent the snapshot for ever.
 func TestRestoreReachesADeposedLeader(t *testing.T) {
 	for _, disk := range []bool{true, false} {
 		simtest.Sub(t, fmt.Sprintf("disk=%v", disk), func(t *testing.T) {
@@ -346,8 +346,8 @@ func TestRestoreOfOneOfTwo(t *testing.T) {
 	}
 }
 
-// TestRestoreThatWasCommitted ends the leader of three between the commit of a restore and the removal of its mark, when
-// other entries have come: it knows that the cluster has taken the restore, and starts again.
+// TestRestoreThatWasCommitted ends the leader of three between the commit of a restore and the removal of its mark,
+// when other entries have come: it knows that the cluster has taken the restore, and starts again.
 func TestRestoreThatWasCommitted(t *testing.T) {
 	for _, more := range []bool{false, true} {
 		simtest.Sub(t, fmt.Sprintf("more=%v", more), func(t *testing.T) {

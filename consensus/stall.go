@@ -7,7 +7,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // ErrStalled says that a leader has applied nothing for a long time, and couldn't step down.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/consensus/store"
-	"github.com/botnode/botnode/internal/datakey"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/storage/datakey"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/botnode/botnode/internal/varint"
+	"github.com/botnode/botnode/internal/base/varint"
 )
 
 // support records when this node last supported a leader, which means that it did something that the leader may count

@@ -11,7 +11,7 @@ import (
 
 	"github.com/botnode/botnode"
 	kinds "github.com/botnode/botnode/cache"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // overlay sits on top of the caches while one event is handled. disgo's handlers read the old object from the cache,

@@ -3,7 +3,7 @@ package fsm
 import (
 	"maps"
 
-	"github.com/botnode/botnode/internal/access"
+	"github.com/botnode/botnode/internal/operator/access"
 )
 
 // AdminRight says what the holder of an admin token may do. Compare rights with its method Covers.

@@ -5,7 +5,7 @@ import (
 
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // arrival is a guild with so many members that it is cached in steps, one step for each Sweep command. Caching it in

@@ -19,7 +19,7 @@ const (
 // Sizes of a batch, in bytes.
 const (
 	// MaxBatch is the size at which a batch is closed. A single command may
-	// be larger: see PartsFrom.
+	// be larger: see FragmentsFrom.
 	MaxBatch = 256 << 10
 	// maxEntry bounds an entry's unpacked size: a full batch, plus one event that is far larger
 	// than any that Discord sends.

@@ -79,7 +79,7 @@ func (c *Changes) note(cmd Command) {
 		c.Events = append(c.Events, cmd)
 		return
 	case *Done, *Fail, *Yield, *ResolveDeadLetter, *KVWrite, *KVBatch, *Tick, *Fire,
-		*Expire, *Import, *TouchClient, *BeginClient, *Part,
+		*Expire, *Import, *TouchClient, *BeginClient, *Fragment,
 		*RememberAnswers, *Ack, *Allow, *Erased:
 		return
 	case *OpenClient, *AttachClient, *CloseClient, *ExpireClients, *PutClientKey, *DropClientKey:

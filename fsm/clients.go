@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // ClientSession is the gateway session of a client of the proxy: a position in the journal, and a filter. Any node can

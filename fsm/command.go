@@ -3,7 +3,7 @@ package fsm
 import (
 	"fmt"
 
-	"github.com/botnode/botnode/internal/bigbuf"
+	"github.com/botnode/botnode/internal/base/bigbuf"
 )
 
 // Kind is the first byte of a command.
@@ -39,7 +39,7 @@ const (
 	KindReady             Kind = 23
 	KindEvents            Kind = 24
 	KindLost              Kind = 25
-	KindPart              Kind = 27
+	KindFragment          Kind = 27
 	KindDone              Kind = 30
 	KindFail              Kind = 31
 	KindYield             Kind = 103
@@ -199,7 +199,7 @@ var table = map[Kind]func() Command{
 	KindReady:             func() Command { return new(Ready) },
 	KindEvents:            func() Command { return new(Events) },
 	KindLost:              func() Command { return new(Lost) },
-	KindPart:              func() Command { return new(Part) },
+	KindFragment:          func() Command { return new(Fragment) },
 	KindDone:              func() Command { return new(Done) },
 	KindFail:              func() Command { return new(Fail) },
 	KindYield:             func() Command { return new(Yield) },
@@ -340,7 +340,7 @@ func sizeHint(cmd Command) int {
 		for i := range c.Evs {
 			size += len(c.Evs[i].Raw) + len(c.Evs[i].Slices) + 32
 		}
-	case *Part:
+	case *Fragment:
 		size += len(c.Data)
 	case *WriteFiles:
 		size += len(c.Patch)

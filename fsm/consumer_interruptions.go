@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/events/deferral"
 )
 
 // An event is interrupted if its copy ends while the event runs, and no other copy runs it again. This file decides

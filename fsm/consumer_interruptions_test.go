@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/events/deferral"
 )
 
 func allow(id, seq, upTo uint64) *Allow {

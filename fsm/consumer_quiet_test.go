@@ -52,7 +52,7 @@ func TestRestartWaitsForAQuietMoment(t *testing.T) {
 func TestDeployWaitsAndRollbackDoesNot(t *testing.T) {
 	waiting := func(t *testing.T) *bench {
 		b := trialBench(t)
-		parts := b.parts(ToRelease, filesOf("bot.js", "third"))
+		parts := b.writes(ToRelease, filesOf("bot.js", "third"))
 		parts[len(parts)-1].(*WriteFiles).Wait = 5000
 		b.must(parts...)
 		b.throughSnapshot()
@@ -83,7 +83,7 @@ func TestDeployWaitsAndRollbackDoesNot(t *testing.T) {
 	t.Run("a restart goes on waiting during the install", func(t *testing.T) {
 		b := trialBench(t)
 		b.must(&RestartConsumer{ConsumerRef: theWorker, Version: b.worker().Version + 1, Wait: DefaultWait})
-		parts := b.parts(ToRelease, filesOf("bot.js", "third"))
+		parts := b.writes(ToRelease, filesOf("bot.js", "third"))
 		parts[len(parts)-1].(*WriteFiles).Wait = DefaultWait
 		b.must(parts...)
 		b.wantStarted("3 active")

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/deferral"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/deferral"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // If a worker or a client doesn't answer an interaction in time, a node defers the interaction for it. A

@@ -93,7 +93,7 @@ func (s *State) Digest() Digest {
 		sum.add(b.answers.digest)
 		sum.add(b.errors.sum)
 		sum.add(b.digestArrivals(func(e *Entry) Digest { return e.sum }))
-		sum.add(b.parts.digest())
+		sum.add(b.fragments.digest())
 		sum.add(Digest(b.cache.Digest()))
 	}
 	return sum
@@ -129,7 +129,7 @@ func (s *State) Recompute() Digest {
 			return true
 		})
 		sum.add(b.digestArrivals(func(e *Entry) Digest { return e.digest(&scratch) }))
-		sum.add(b.parts.digest())
+		sum.add(b.fragments.digest())
 		sum.add(b.errors.digest())
 		sum.add(Digest(b.cache.Recompute()))
 	}

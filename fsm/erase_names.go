@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/jsonscan"
-	"github.com/botnode/botnode/internal/origin"
+	"github.com/botnode/botnode/internal/events/jsonscan"
+	"github.com/botnode/botnode/internal/events/origin"
 )
 
 // This file holds the parts of a user's erasure that RulesEraseNames has added: the user's names and pictures, the

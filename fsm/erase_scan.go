@@ -8,7 +8,7 @@ import (
 
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // scan is the progress of an erasure (Erase) or an expiry (ExpireEvents) through one bot's state. Each Sweep command

@@ -7,8 +7,8 @@ import (
 
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/jsonscan"
-	"github.com/botnode/botnode/internal/origin"
+	"github.com/botnode/botnode/internal/events/jsonscan"
+	"github.com/botnode/botnode/internal/events/origin"
 )
 
 // Subject says whose data is erased: either a user's or a guild's. The other field is 0.

@@ -3,7 +3,7 @@ package fsm
 import (
 	"cmp"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // A deploy may name a migration: a command that runs once, after the old release's last copy and before the new

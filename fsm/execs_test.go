@@ -20,12 +20,12 @@ func execBench(t *testing.T) *bench {
 	b.deploy()
 	b.install(1, InstallDone, joe, mike)
 	b.must(b.claim(joe, 11, ""), identify(1), raise(1, CopyReady), offer(3, joe))
-	b.must(b.parts(ToFiles, firstFiles)...)
+	b.must(b.writes(ToFiles, firstFiles)...)
 	return b
 }
 
 func (b *bench) deployWithMigration() Command {
-	cmd := b.parts(ToRelease, filesOf("bot.js", fmt.Sprint(b.next)))[0].(*WriteFiles)
+	cmd := b.writes(ToRelease, filesOf("bot.js", fmt.Sprint(b.next)))[0].(*WriteFiles)
 	cmd.Migrate = "migrate"
 	cmd.Wait = WaitLimit(b.next % 2)
 	return cmd
@@ -53,7 +53,7 @@ func givenMigrationBench(t *testing.T) *bench {
 func migrationBench(t *testing.T) *bench {
 	b := givenMigrationBench(t)
 	b.must(b.claim(joe, 11, ""), &BeginMigration{b.migration()})
-	b.must(b.parts(ToFiles, halfMigrated)...)
+	b.must(b.writes(ToFiles, halfMigrated)...)
 	b.wantReleases("replaced starting")
 	return b
 }
@@ -81,7 +81,7 @@ func TestHowAMigrationEnds(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := migrationBench(t)
 			ref := b.migration()
-			lateCut := b.parts(ToFiles, filesOf("data/a.db", "late"))[0]
+			lateCut := b.writes(ToFiles, filesOf("data/a.db", "late"))[0]
 			c.end(b)
 			b.wantReleases(c.releases)
 			b.wantStarted(c.started)
@@ -118,7 +118,7 @@ func TestExecKeepsTheFilesAtItsNode(t *testing.T) {
 	b.must(offer(4, joe))
 	b.wantStarted("4 starting")
 
-	b.must(b.parts(ToPut, filesOf("data/b", "put"))...)
+	b.must(b.writes(ToPut, filesOf("data/b", "put"))...)
 	b.must(raise(4, CopyGone))
 	b.wantFiles(firstFiles)
 	if why := b.state.WhyExecEnds(b.bot(), b.bot().Execs()[0]); why == "" {
@@ -301,7 +301,7 @@ func TestMigrationsInAnyOrder(t *testing.T) {
 	ran := 0
 	for seed := range uint64(30) {
 		m := migrationModel{bench: execBench(t), rand: rand.New(rand.NewPCG(seed, 0)), nodes: []NodeRef{joe, mike}}
-		m.must(m.parts(ToFiles, filesOf("data/a", ""))...)
+		m.must(m.writes(ToFiles, filesOf("data/a", ""))...)
 		for range 150 {
 			m.step()
 			m.check(seed)
@@ -354,7 +354,7 @@ func (m *migrationModel) propose(cmd Command) bool {
 
 // write appends to the file at a node, and reports whether the state has taken that.
 func (m *migrationModel) write(node NodeRef, text string) bool {
-	return m.propose(m.claim(node, m.next, "")) && m.propose(m.parts(ToFiles, filesOf("data/a", text))[0])
+	return m.propose(m.claim(node, m.next, "")) && m.propose(m.writes(ToFiles, filesOf("data/a", text))[0])
 }
 
 func (m *migrationModel) advanceCopy(node NodeRef) {

@@ -1,7 +1,7 @@
 package fsm
 
 import (
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // Files are the replicated files of a bot's worker. One node's folder at a time commits its files to the state, and

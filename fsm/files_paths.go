@@ -3,7 +3,7 @@ package fsm
 import (
 	"slices"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // This file decides which paths of a worker are replicated. Under rules before RulesClusterPaths, each node replicates

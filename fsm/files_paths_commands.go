@@ -3,7 +3,7 @@ package fsm
 import (
 	"slices"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // ChangePaths replaces the list of a worker's replicated paths. The worker is restarted for that.

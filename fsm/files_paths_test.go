@@ -49,7 +49,7 @@ func olderFilesBench(t *testing.T, mikes []string) *bench {
 	b := setup(t)
 	b.must(&Rules{N: RulesClusterPaths - 1}, setUp(joe, WorkerSetup{Paths: dataPaths}),
 		setUp(mike, WorkerSetup{Paths: mikes}), offer(1, joe), offer(2, mike), b.claim(joe, 11, ""), raise(1, CopyReady))
-	b.must(b.parts(ToFiles, firstFiles)...)
+	b.must(b.writes(ToFiles, firstFiles)...)
 	return b
 }
 
@@ -94,8 +94,8 @@ func TestARemovedPathIsDroppedAfterTheLastCut(t *testing.T) {
 	stale := b.changePaths("other")
 	b.must(b.changePaths(), b.changePaths())
 	b.wantCode(Conflict, stale)
-	b.must(b.parts(ToFiles, filesOf("data/b", "last"))...)
-	late := b.parts(ToFiles, firstFiles)[0]
+	b.must(b.writes(ToFiles, filesOf("data/b", "last"))...)
+	late := b.writes(ToFiles, firstFiles)[0]
 	b.must(raise(1, CopyGone))
 	b.wantInForce()
 	b.wantCode(Fenced, late)
@@ -113,7 +113,7 @@ func TestRemovingAPathCuresFilesThatAreTooLarge(t *testing.T) {
 	b.must(b.claim(joe, 11, "too large"), b.changePaths("data"), raise(3, CopyGone), offer(4, joe))
 	b.wantStarted("4 starting")
 	b.must(b.claim(joe, 11, "too large"))
-	b.must(b.parts(ToFiles, firstFiles)...)
+	b.must(b.writes(ToFiles, firstFiles)...)
 	b.must(&Down{Node: joe})
 	b.wantStarted("2 starting")
 }
@@ -144,7 +144,7 @@ func TestAnotherHostIsNotStoppedForAFlag(t *testing.T) {
 
 func TestAPutAddsItsPaths(t *testing.T) {
 	b := filesBench(t)
-	b.must(b.parts(ToPut, filesOf("data/c", "1", "x.db", "2", "x.db-wal", "3"))...)
+	b.must(b.writes(ToPut, filesOf("data/c", "1", "x.db", "2", "x.db-wal", "3"))...)
 	b.wantCode(Refused, b.changePaths())
 	b.must(raise(1, CopyGone))
 	b.wantInForce("data", "x.db")

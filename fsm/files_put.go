@@ -1,7 +1,7 @@
 package fsm
 
 import (
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // A put brings an operator's files into a worker's files. It waits in Files.Put until the worker has ended. A restore

@@ -3,7 +3,7 @@ package fsm
 import (
 	"slices"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // A migration, a put and a restore replace a worker's files. The entry that completes one of them also keeps what it

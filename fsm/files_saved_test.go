@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 func (b *bench) wantSaved(number uint64, cause SaveCause, want fileset.Set) {
@@ -24,7 +24,7 @@ func (b *bench) wantSaved(number uint64, cause SaveCause, want fileset.Set) {
 
 // put proposes a put, which is a restore if it has paths.
 func (b *bench) put(set fileset.Set, paths ...string) {
-	for _, part := range b.parts(ToPut, set) {
+	for _, part := range b.writes(ToPut, set) {
 		part.(*WriteFiles).Paths = paths
 		b.must(part)
 	}
@@ -58,7 +58,7 @@ func TestRestoreSavesTheLastWritesAndCanBeUndone(t *testing.T) {
 	b.put(old, "data")
 	b.throughSnapshot()
 	lastWrites := filesOf("data/a.db", "1", "data/a.db-wal", "written while it ended", "data/new", "4")
-	b.must(b.parts(ToFiles, lastWrites)...)
+	b.must(b.writes(ToFiles, lastWrites)...)
 	b.must(&Down{Node: mike}, raise(1, CopyGone))
 	b.wantFiles(old)
 	b.wantSaved(1, SavedForRestore, lastWrites)
@@ -214,7 +214,7 @@ func TestMigrationEndsTheTrialOfTheReleaseBefore(t *testing.T) {
 
 func TestNoPutDuringAMigration(t *testing.T) {
 	b := migrationBench(t)
-	b.wantCode(Refused, b.parts(ToPut, firstFiles)[0])
+	b.wantCode(Refused, b.writes(ToPut, firstFiles)[0])
 	b.must(&EndExec{b.migration(), ""})
 	b.wantFiles(halfMigrated)
 }

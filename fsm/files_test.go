@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 var dataPaths = []string{"data"}
@@ -26,15 +26,15 @@ func setUp(node NodeRef, setup WorkerSetup) *SetUpWorker {
 	return &SetUpWorker{Bot: testBot, WorkerSetup: setup}
 }
 
-// parts returns the commands that write a set now.
-func (b *bench) parts(to Target, set fileset.Set) (all []Command) {
+// writes returns the commands that write a set now.
+func (b *bench) writes(to Target, set fileset.Set) (all []Command) {
 	base, rev := b.bot().Base(to)
 	head := WriteFiles{Bot: testBot, To: to, Rev: rev, ID: b.next, Claim: b.bot().Files.Claim}
 	if to == ToFiles {
 		head.Paths = dataPaths
 	}
-	for part := range head.Parts(base, set) {
-		all = append(all, part)
+	for write := range head.Commands(base, set) {
+		all = append(all, write)
 	}
 	return all
 }
@@ -92,7 +92,7 @@ func filesBench(t *testing.T) *bench {
 	b := workerBench(t, "")
 	b.must(setUp(joe, WorkerSetup{Paths: dataPaths}), setUp(mike, WorkerSetup{Paths: dataPaths}),
 		standbyOffer(1, joe), standbyOffer(2, mike), b.claim(joe, 11, ""), raise(1, CopyReady))
-	b.must(b.parts(ToFiles, firstFiles)...)
+	b.must(b.writes(ToFiles, firstFiles)...)
 	return b
 }
 
@@ -115,10 +115,10 @@ func TestLateCutAtATakeOver(t *testing.T) {
 	b := filesBench(t)
 	b.must(&Down{Node: joe})
 	outdated := b.claim(mike, 12, "")
-	b.must(b.parts(ToFiles, filesOf("data/b", "late"))...)
+	b.must(b.writes(ToFiles, filesOf("data/b", "late"))...)
 	b.wantCode(Conflict, outdated)
 	b.must(b.claim(mike, 12, ""))
-	tooLate := b.parts(ToFiles, firstFiles)[0].(*WriteFiles)
+	tooLate := b.writes(ToFiles, firstFiles)[0].(*WriteFiles)
 	tooLate.Claim = 11
 	b.wantCode(Fenced, tooLate)
 	b.wantFiles(filesOf("data/b", "late"))
@@ -127,7 +127,7 @@ func TestLateCutAtATakeOver(t *testing.T) {
 func TestLargeCutTakesEffectAsAWhole(t *testing.T) {
 	b := filesBench(t)
 	large := filesOf("data/a.db", strings.Repeat("page ", 200_000))
-	parts := b.parts(ToFiles, large)
+	parts := b.writes(ToFiles, large)
 	b.wantCode(Conflict, parts[1])
 	for _, part := range parts {
 		b.wantFiles(firstFiles)
@@ -135,14 +135,14 @@ func TestLargeCutTakesEffectAsAWhole(t *testing.T) {
 		b.throughSnapshot()
 	}
 	b.wantFiles(large)
-	b.must(b.parts(ToFiles, firstFiles)...)
+	b.must(b.writes(ToFiles, firstFiles)...)
 	b.do(parts...)
 	b.wantFiles(firstFiles)
 }
 
 func TestAnUploadEndsWithItsLastSender(t *testing.T) {
 	b := filesBench(t)
-	first := b.parts(ToPut, filesOf("data/a.db", strings.Repeat("page ", 200_000)))[0].(*WriteFiles)
+	first := b.writes(ToPut, filesOf("data/a.db", strings.Repeat("page ", 200_000)))[0].(*WriteFiles)
 	for _, first.Sender = range []NodeRef{joe, mike} {
 		b.must(first)
 	}
@@ -161,7 +161,7 @@ func TestUnreplicatedFilesKeepTheWorker(t *testing.T) {
 	accept := &ResetFiles{Bot: testBot, Rev: b.bot().Files.Rev}
 	b.wantCode(Refused, accept)
 	b.wantCode(Refused, b.claim(joe, 12, "")) // the node's folder is another one now
-	b.wantCode(Refused, b.parts(ToPut, firstFiles)[0])
+	b.wantCode(Refused, b.writes(ToPut, firstFiles)[0])
 	b.must(&Down{Node: joe})
 	b.wantStarted("")
 	b.must(accept)
@@ -180,10 +180,10 @@ func TestUnderOlderRulesANodeWithoutTheFlagStartsNothing(t *testing.T) {
 
 func TestPutWaitsForTheLastCut(t *testing.T) {
 	b := filesBench(t)
-	b.must(b.parts(ToPut, filesOf("data/a.db", "put"))...)
+	b.must(b.writes(ToPut, filesOf("data/a.db", "put"))...)
 	b.must(offer(3, joe))
 	b.wantStarted("1 draining")
-	b.must(b.parts(ToFiles, filesOf("data/a.db", "4", "data/a.db-wal", "5", "data/b", "6"))...)
+	b.must(b.writes(ToFiles, filesOf("data/a.db", "4", "data/a.db-wal", "5", "data/b", "6"))...)
 	b.must(raise(1, CopyGone))
 	b.wantStarted("3 starting")
 	b.wantFiles(filesOf("data/a.db", "put", "data/b", "6"))
@@ -194,7 +194,7 @@ func TestPutWaitsForTheLastCut(t *testing.T) {
 
 func TestRestoreEndsTheClaim(t *testing.T) {
 	b := filesBench(t)
-	cut := b.parts(ToFiles, filesOf("data/b", "after the backup"))[0]
+	cut := b.writes(ToFiles, filesOf("data/b", "after the backup"))[0]
 	b.must(&Renew{Generation: b.state.Generation + 1})
 	b.wantCode(Fenced, cut)
 	b.wantFiles(firstFiles)

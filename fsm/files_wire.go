@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // This file encodes a worker's files, releases and nodes for commands, snapshots and the digest. Each decode method

@@ -3,7 +3,7 @@ package fsm
 import (
 	"iter"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // Target says what becomes of a set of files that is written to the state.
@@ -59,7 +59,7 @@ type WriteFiles struct {
 	Bot string
 	To  Target
 	Rev uint64
-	ID  uint64 // random, and the same in all parts
+	ID  uint64 // random, and the same in all commands of one change
 	// Sender is the process that sends the patches. They are dropped if it ends before the last patch. A cut needs no
 	// Sender, because the next claim drops its patches.
 	Sender NodeRef
@@ -74,24 +74,24 @@ type WriteFiles struct {
 	// Migrate is the command of a new release's migration, or "". It is "" under rules before rulesExecs.
 	Migrate string
 
-	// The method Parts sets the following fields.
+	// The method Commands sets the following fields.
 	Seq   uint64
 	Patch []byte
 	Last  bool
 	Sum   string // of the whole set
 }
 
-// Parts yields the commands that turn a target's base into next. The caller proposes each command when the one before
-// it has succeeded.
-func (c *WriteFiles) Parts(base, next fileset.Set) iter.Seq[*WriteFiles] {
+// Commands yields the commands that turn a target's base into next. The caller proposes each command when the one
+// before it has succeeded.
+func (c *WriteFiles) Commands(base, next fileset.Set) iter.Seq[*WriteFiles] {
 	return func(yield func(*WriteFiles) bool) {
-		part := *c
-		part.Sum = next.Sum().String()
-		for part.Patch, part.Last = range fileset.Diff(base, next) {
-			if !yield(new(part)) {
+		write := *c
+		write.Sum = next.Sum().String()
+		for write.Patch, write.Last = range fileset.Diff(base, next) {
+			if !yield(new(write)) {
 				return
 			}
-			part.Seq++
+			write.Seq++
 		}
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // fingerprintFields lists the fields that identify an event across two sessions. The rest of the payload may

@@ -7,7 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/events/deferral"
 )
 
 // gen draws commands that a cluster might propose in the state s, some of them
@@ -574,7 +574,7 @@ func (g *gen) files(b *Bot, cp Copy) Command {
 	}
 	return rapid.SampledFrom([]Command{
 		&SetUpWorker{b.Name, WorkerSetup{Node: cp.Node, Supervisor: cp.Supervisor, Paths: dataPaths, AcceptsDeploys: true}},
-		slices.Collect(head.Parts(base, filesOf("data/a", fmt.Sprint(g.requests))))[0],
+		slices.Collect(head.Commands(base, filesOf("data/a", fmt.Sprint(g.requests))))[0],
 		&ReportInstall{
 			b.Name, cp.Node, next.Number, next.ID, Install{State: InstallState(g.n("install", 2, 4)), Seq: g.requests},
 		},

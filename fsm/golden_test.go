@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/events/deferral"
 	formats "github.com/botnode/botnode/internal/testkit/golden"
 )
 
@@ -90,7 +90,10 @@ func samples() map[Kind]Command {
 			Bot: testBot, Shard: shard0, To: ShardKey{Layout: 4, Index: 2}, Epoch: 1, After: 1, C: 1, SID: "s2", URL: "wss://b", S: 7, Intents: 513, At: 1700000000000, Unsure: true,
 			Owed: []Owed{{Fingerprint: 300, Times: 1}, {Fingerprint: 1 << 63, Times: 2}},
 		},
-		KindPart:     &Part{Bot: testBot, Shard: shard0, Epoch: 1, SID: "s1", Session: 5, Last: 6, Sum: Digest{Hi: 2, Lo: 3}, Size: 9, At: 4, Data: []byte("ab")},
+		KindFragment: &Fragment{
+			Bot: testBot, Shard: shard0, Epoch: 1, SID: "s1", Session: 5, Last: 6, Sum: Digest{Hi: 2, Lo: 3}, Size: 9,
+			At: 4, Data: []byte("ab"),
+		},
 		KindHoldBots: &HoldBots{Why: "a trial"},
 
 		KindOffer: &Offer{ConsumerRef: theWorker, Running: true, Copy: Copy{
@@ -151,7 +154,7 @@ func samples() map[Kind]Command {
 		KindWriteFiles: slices.Collect((&WriteFiles{
 			Bot: "b", To: ToRelease, Rev: 1, ID: 3, Sender: joe, Claim: 4, Paths: dataPaths,
 			Release: ReleaseInfo{Commit: "c", By: "t", At: 5, Install: "i", Build: "m", LeavesFiles: true},
-		}).Parts(filesOf("a", "", "b", strings.Repeat("x", 40)), filesOf("b", strings.Repeat("x", 41))))[0],
+		}).Commands(filesOf("a", "", "b", strings.Repeat("x", 40)), filesOf("b", strings.Repeat("x", 41))))[0],
 
 		KindRemoveBot: &RemoveBot{Bot: testBot, Rev: 300},
 		KindSettle:    &Settle{Bot: testBot, Shard: shard0, Epoch: 1, SID: "s1"},

@@ -4,7 +4,7 @@ import (
 	"crypto/sha256"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // Discord sends GUILD_CREATE when the bot is invited to a guild, after an outage, and in each new session. The event

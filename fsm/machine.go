@@ -225,7 +225,7 @@ func (s *State) applyParsed(c parsed) Result {
 // applied. The journal copies what it takes of Events.
 func retainsBytes(cmd Command) bool {
 	switch cmd := cmd.(type) {
-	case *Events, *Part, *Fail, *Yield, *Permit, *ReleasePermit, *Grant, *Up, *Down, *Disconnect,
+	case *Events, *Fragment, *Fail, *Yield, *Permit, *ReleasePermit, *Grant, *Up, *Down, *Disconnect,
 		*Connect, *Import, *Sweep, *Succession, *Succeed, *Settle:
 		return false
 	case *RememberAnswers, *Offer, *BeginCopy, *UpdateCopy, *Leave, *Ack, *RestartConsumer, *DropConsumer,

@@ -9,7 +9,7 @@ import (
 
 // Metadata is the part of the state that snapshots and digests encode whole: nodes, handlers, certificates and tokens,
 // and each bot's configuration, shards, locks and clients. Journals, key-value items, caches, interactions, answers,
-// arrivals and parts are too large for that, and are written item by item.
+// arrivals and fragments are too large for that, and are written item by item.
 
 func (s *State) encodeMetadata(w *writer) {
 	w.string(s.ClusterID)

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // The limits of releases. The effects of commands depend on these values, so all nodes must have the same.

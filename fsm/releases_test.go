@@ -10,7 +10,7 @@ import (
 
 var emptyFolder = WorkerSetup{AcceptsDeploys: true, NeedsRelease: true}
 
-func (b *bench) deploy() { b.must(b.parts(ToRelease, filesOf("bot.js", fmt.Sprint(b.next)))...) }
+func (b *bench) deploy() { b.must(b.writes(ToRelease, filesOf("bot.js", fmt.Sprint(b.next)))...) }
 
 func (b *bench) install(number uint64, state InstallState, nodes ...NodeRef) {
 	r, _ := b.bot().Releases.Get(number)
@@ -112,7 +112,7 @@ func TestOldReleasesGoAndTheOthersShare(t *testing.T) {
 	image := make([]byte, 100_000)
 	_, _ = rand.NewChaCha8([32]byte{}).Read(image)
 	for i := range 2 * MaxReleases {
-		b.must(b.parts(ToRelease, filesOf("bot.js", fmt.Sprint(i), "a.png", string(image)))...)
+		b.must(b.writes(ToRelease, filesOf("bot.js", fmt.Sprint(i), "a.png", string(image)))...)
 	}
 	b.wantReleases("live " + strings.Repeat("cancelled ", MaxReleases-2) + "installing")
 	if size := b.throughSnapshot(); size > len(image)+10_000 {
@@ -124,7 +124,7 @@ func TestPutLeavesACrashingReleaseOnTrial(t *testing.T) {
 	b := deployBench(t)
 	b.install(2, InstallDone, mike)
 	b.must(raise(3, CopyReady), raise(1, CopyGone))
-	b.must(b.parts(ToPut, filesOf("data/a.json", "{}"))...)
+	b.must(b.writes(ToPut, filesOf("data/a.json", "{}"))...)
 	b.must(crash(3, false))
 	b.wantReleases("replaced trial")
 }
@@ -133,7 +133,7 @@ func TestPutEndsATrial(t *testing.T) {
 	b := deployBench(t)
 	b.install(2, InstallDone, mike)
 	b.must(raise(3, CopyReady), raise(1, CopyGone))
-	b.must(b.parts(ToPut, filesOf("data/a.json", "{,"))...)
+	b.must(b.writes(ToPut, filesOf("data/a.json", "{,"))...)
 	b.wantReleases("replaced trial")
 	b.must(raise(3, CopyGone))
 	b.wantReleases("replaced live")
@@ -150,7 +150,7 @@ func TestAReleaseKeepsItsCommand(t *testing.T) {
 		}
 	}
 	b := deployBench(t)
-	deploy := b.parts(ToRelease, filesOf("a b.js", ""))[0].(*WriteFiles)
+	deploy := b.writes(ToRelease, filesOf("a b.js", ""))[0].(*WriteFiles)
 	deploy.Release = info
 	b.must(deploy)
 	b.throughSnapshot()

@@ -2,7 +2,7 @@ package fsm
 
 import (
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // RememberAnswers records Discord's answers to requests that created something. It can also record that an object was

@@ -14,8 +14,8 @@ var rulesOf = map[Kind]uint64{
 	KindPutAdminToken: 2, KindDropAdminToken: 2, KindSetBotToken: 2, KindStateHash: 2,
 	KindBeginClient: 5,
 	KindSuccession:  5, KindSucceed: 5, KindSettle: 5,
-	KindFire: 5,
-	KindPart: 6,
+	KindFire:     5,
+	KindFragment: 6,
 
 	KindYield: rulesSlowWork,
 

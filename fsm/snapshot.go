@@ -31,7 +31,7 @@ const (
 	// The next six are left out where they would be empty.
 	sectionInteractions byte = 7
 	sectionArrivals     byte = 8
-	sectionParts        byte = 9
+	sectionFragments    byte = 9
 	sectionCheckpoints  byte = 10 // after the caches
 	sectionFiles        byte = 11
 	sectionErrors       byte = 12
@@ -70,7 +70,7 @@ type botCapture struct {
 	interactions interactionTree
 	answers      tree[string, storedAnswer]
 	arrivals     []arrival
-	parts        parts
+	fragments    fragments
 	frozen       []*cache.Cache // see frozenCaches
 	files        filesCapture
 	errors       botErrors
@@ -96,7 +96,7 @@ func (s *State) capture(index uint64) *Capture {
 			interactions: b.interactions.order.Copy(),
 			answers:      b.answers.byName.Copy(),
 			arrivals:     b.arrivals.capture(),
-			parts:        maps.Clone(b.parts),
+			fragments:    maps.Clone(b.fragments),
 			frozen:       b.frozenCaches(),
 			files:        b.captureFiles(),
 			errors:       b.errors,

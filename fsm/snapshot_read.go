@@ -136,8 +136,8 @@ func (l *loader) section(id byte, sum []byte) {
 		l.each(l.chunk, l.s.loadInteraction)
 	case sectionArrivals:
 		l.each(l.chunk, l.s.loadQueuedEvent)
-	case sectionParts:
-		l.each(l.chunk, l.s.loadParts)
+	case sectionFragments:
+		l.each(l.chunk, l.s.loadFragments)
 	case sectionCache:
 		l.caches()
 	case sectionCheckpoints:

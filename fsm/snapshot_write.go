@@ -93,7 +93,7 @@ func (b *botCapture) write(w *sectionWriter, format byte) {
 		}
 		w.end()
 	}
-	b.parts.write(w)
+	b.fragments.write(w)
 	w.section(sectionCache)
 	w.chunk([]byte(b.name))
 	writeCache := b.cache.WriteTo

@@ -7,7 +7,7 @@ import (
 
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/events/deferral"
 )
 
 // NodeRef names one process of a node: the node's id and an incarnation. The zero NodeRef means
@@ -167,8 +167,8 @@ type Bot struct {
 	scans      []scan // the erasures and expiries under way, the oldest first
 	// Layout is the shard count in force, 0 until it is known.
 	Layout uint32
-	// parts holds the large commands of which only some parts have arrived.
-	parts parts
+	// fragments holds the large commands of which only some fragments have arrived.
+	fragments fragments
 	// interests says which event types the journal takes. It also lists the handlers to use for shard owners that have
 	// registered none.
 	interests handlerTable
@@ -220,7 +220,7 @@ type Bot struct {
 	Application []byte
 }
 
-// botReaders promotes the exported read methods of a Bot's parts to the Bot.
+// botReaders promotes the exported read methods of a Bot's fields to the Bot.
 type botReaders struct {
 	*journal
 	*kv
@@ -278,7 +278,7 @@ func NewState() *State {
 func newBot(name string) *Bot {
 	b := &Bot{
 		Name:      name,
-		parts:     make(parts),
+		fragments: make(fragments),
 		interests: make(handlerTable),
 		permits:   make(map[uint32]permit),
 		shards:    make(map[ShardKey]*Shard),

@@ -10,7 +10,7 @@ import (
 	"github.com/zeebo/xxh3"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // EventTimer is the type of the journal entries that timers make.

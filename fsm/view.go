@@ -7,7 +7,7 @@ import (
 
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // The methods in this file read the state. Call the methods of State, Bot and Shard only inside Machine.View. After

@@ -7,7 +7,7 @@ import (
 	"math"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/bigbuf"
+	"github.com/botnode/botnode/internal/base/bigbuf"
 )
 
 // ErrMalformed is returned for bytes that are not an entry, a command, a

@@ -1,6 +1,6 @@
 package fsm
 
-import "github.com/botnode/botnode/internal/fileset"
+import "github.com/botnode/botnode/internal/workerfiles/fileset"
 
 // Worker is the part of a [Bot] that concerns its worker: the program's code, files and variables, the nodes that can
 // run it, its processes, and the commands that run beside it. It knows nothing of shards or events. So whatever needs

@@ -77,7 +77,7 @@ func TestPartsLeaveAFullDisk(t *testing.T) {
 			b.wantActive(placeOfCopy, tc.before)
 			if len(tc.folders.Paths) > 0 {
 				b.must(b.claim(joe, 11, ""))
-				b.must(b.parts(ToFiles, firstFiles)...)
+				b.must(b.writes(ToFiles, firstFiles)...)
 			}
 			b.crashPart(labelOf(b.bot().workerParts()[1]))
 			b.eachCopy(b.advance) // that part is starting

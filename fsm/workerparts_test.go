@@ -37,7 +37,7 @@ func TestReplicatedFilesKeepPartsTogether(t *testing.T) {
 	b := newPartsBench(t, "3", "", deploysWithFiles)
 	b.wantActive(placeOfCopy, "joe joe joe")
 	b.must(b.claim(joe, 11, ""))
-	b.must(b.parts(ToFiles, firstFiles)...)
+	b.must(b.writes(ToFiles, firstFiles)...)
 	b.deploy()
 	b.wantActive(releaseOfCopy, "2 2 2")
 	b.down(joe)

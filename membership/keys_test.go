@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/network/memnet"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 

@@ -6,7 +6,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"github.com/botnode/botnode/internal/logthrottle"
+	"github.com/botnode/botnode/internal/diagnostics/logthrottle"
 )
 
 // TestGossipWarnsOfWhatCanBeMended: UDP that doesn't get through, once it is no accident,

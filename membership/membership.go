@@ -12,8 +12,8 @@ import (
 	"github.com/hashicorp/memberlist"
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/internal/logthrottle"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/diagnostics/logthrottle"
 )
 
 // Options configure a Membership. Meta, Packets, Streams and Dial are required.

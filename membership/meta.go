@@ -11,7 +11,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"github.com/botnode/botnode/internal/varint"
+	"github.com/botnode/botnode/internal/base/varint"
 )
 
 // Meta is what a node tells the others about itself.

@@ -7,8 +7,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/datakey"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/storage/datakey"
 )
 
 // rulesEncrypted is the first version of the rules (the cluster's data format) under which the log and snapshots are

@@ -17,7 +17,7 @@ import (
 	"github.com/botnode/botnode/consensus/store"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/datakey"
+	"github.com/botnode/botnode/internal/storage/datakey"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"

@@ -1,5 +1,5 @@
-// Package node (not public API) assembles one node: its storage, Raft, shards and bots. It closes each part before
-// those that the part uses. internal/process adds the servers around it.
+// Package node (not public API) assembles one node: its storage, Raft, shards and bots. It closes each component
+// before those that it uses. internal/process adds the servers around it.
 //
 //	       admin API, proxy
 //	             |
@@ -8,8 +8,8 @@
 //	gateway  handlers, rest            transport (one port) --- membership
 //
 // It holds no rules: who may do what is decided in packages shard/protocol (ownership), membership
-// (joining) and fsm (what a command does). The subpackages are the self-contained parts of a node. None
-// of them knows the Node: open.go, membership.go and reports.go hand each one the parts or functions that
+// (joining) and fsm (what a command does). The subpackages are the self-contained components of a node. None
+// of them knows the Node: open.go, membership.go and reports.go hand each one the components or functions that
 // it needs.
 //
 //	cluster    bootstraps, joins and leaves a cluster; admits and removes other nodes; the leader's duties

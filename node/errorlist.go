@@ -4,8 +4,8 @@ import (
 	"net/http"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/outbound"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/story"
+	"github.com/botnode/botnode/internal/network/outbound"
 	"github.com/botnode/botnode/node/alert"
 	"github.com/botnode/botnode/node/errorlist"
 )

@@ -8,7 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // errHeld is the reason why a cluster whose bots are held offline sends nothing to Discord, and serves no client of the

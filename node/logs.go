@@ -3,8 +3,8 @@ package node
 import (
 	"path/filepath"
 
-	"github.com/botnode/botnode/internal/botlog"
-	"github.com/botnode/botnode/internal/recordfile"
+	"github.com/botnode/botnode/internal/diagnostics/botlog"
+	"github.com/botnode/botnode/internal/storage/recordfile"
 	"github.com/botnode/botnode/node/logs"
 )
 

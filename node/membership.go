@@ -7,7 +7,7 @@ import (
 	"github.com/botnode/botnode/node/cluster"
 )
 
-// openMember creates the part that takes this node, and others, into a cluster and out of it.
+// openMember creates the component that takes this node, and others, into a cluster and out of it.
 func (n *Node) openMember() {
 	o := cluster.Options{
 		Self: n.self, Dir: n.o.stateDir(), HTTPAddr: n.o.HTTPAddr,

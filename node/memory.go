@@ -5,8 +5,8 @@ import (
 	"net"
 
 	"github.com/botnode/botnode/consensus/store"
-	"github.com/botnode/botnode/internal/datakey"
-	"github.com/botnode/botnode/internal/recordfile"
+	"github.com/botnode/botnode/internal/storage/datakey"
+	"github.com/botnode/botnode/internal/storage/recordfile"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/trust"
 )

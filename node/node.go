@@ -14,9 +14,9 @@ import (
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/consensus/forward"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/cleanup"
-	"github.com/botnode/botnode/internal/datakey"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/base/cleanup"
+	"github.com/botnode/botnode/internal/diagnostics/story"
+	"github.com/botnode/botnode/internal/storage/datakey"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/node/bots"
@@ -35,7 +35,8 @@ import (
 	"github.com/botnode/botnode/transport"
 )
 
-// Node is one process of a cluster. It holds the node's parts, which New creates and connects, and Start sets running.
+// Node is one process of a cluster. It holds the node's components, which New creates and connects, and Start sets
+// running.
 type Node struct {
 	*replica.Replica // this node's copy of the cluster's state
 

@@ -14,10 +14,10 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/botlog"
-	"github.com/botnode/botnode/internal/datakey"
-	"github.com/botnode/botnode/internal/redact"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/botlog"
+	"github.com/botnode/botnode/internal/diagnostics/redact"
+	"github.com/botnode/botnode/internal/diagnostics/story"
+	"github.com/botnode/botnode/internal/storage/datakey"
 	"github.com/botnode/botnode/node/alert"
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/node/cluster"
@@ -95,7 +95,7 @@ func (p *Program) Needs() discord.Intents {
 	return out
 }
 
-// Metrics receives measurements of a node's parts; its methods must not block.
+// Metrics receives measurements of a node's components; its methods must not block.
 type Metrics interface {
 	consensus.Metrics
 	shard.Metrics

@@ -12,8 +12,8 @@ import (
 	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/jsonscan"
-	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/events/jsonscan"
+	"github.com/botnode/botnode/internal/network/memnet"
 	"github.com/botnode/botnode/internal/testkit/labtest"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -311,8 +311,8 @@ func TestMembersAreAskedForThroughTheProxy(t *testing.T) {
 	})
 }
 
-// TestClientsBeginAnewAfterARestore: a session of the proxy is of a generation, whose positions mean nothing in the next.
-// A client that resumes one gets op 9, whichever node it asks, and goes on with a new one.
+// TestClientsBeginAnewAfterARestore: a session of the proxy is of a generation, whose positions mean nothing in the
+// next. A client that resumes one gets op 9, whichever node it asks, and goes on with a new one.
 func TestClientsBeginAnewAfterARestore(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		p := newProxied(t, 3, sim.Options{Guilds: 2})

@@ -18,7 +18,7 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// openReports creates the parts that report on this node and its cluster.
+// openReports creates the components that report on this node and its cluster.
 func (n *Node) openReports() {
 	r := n.raft.Load()
 	n.hashes = &report.HashChecker{

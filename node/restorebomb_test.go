@@ -12,8 +12,8 @@ import (
 	"github.com/klauspost/compress/s2"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/backupfile"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/storage/backupfile"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/node/backup"
 )

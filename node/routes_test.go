@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/memnet"
-	"github.com/botnode/botnode/internal/pause"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/diagnostics/story"
+	"github.com/botnode/botnode/internal/network/memnet"
 	"github.com/botnode/botnode/internal/testkit/labtest"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"

@@ -9,9 +9,9 @@ import (
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/envfile"
-	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/internal/redact"
+	"github.com/botnode/botnode/internal/diagnostics/redact"
+	"github.com/botnode/botnode/internal/input/envfile"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // maxOldSecrets bounds the replaced values of a bot that a node goes on hiding.

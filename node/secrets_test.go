@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // BenchmarkSecretsAtACommit measures what each node does at a commit of replicated files that leaves .env as it is.

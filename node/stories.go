@@ -4,14 +4,14 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/botnode/botnode/internal/recordfile"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/story"
+	"github.com/botnode/botnode/internal/storage/recordfile"
 	"github.com/botnode/botnode/node/report"
 	"github.com/botnode/botnode/node/why"
 )
 
 // openStories opens the node's store of stories, which tell what became of events. The store is closed only after all
-// parts that write to it.
+// components that write to it.
 func (n *Node) openStories() {
 	o := story.Options{
 		Limits: *n.o.Stories, Folder: recordfile.Dir(filepath.Join(n.o.DataDir, why.StoriesDir)),

@@ -5,7 +5,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/internal/tracing"
+	"github.com/botnode/botnode/internal/diagnostics/tracing"
 )
 
 // openTracing has the node's records of events sent as spans too, if OpenTelemetry's environment variables ask for

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/testkit/labtest"
 	"github.com/botnode/botnode/internal/testkit/logtest"
 	"github.com/botnode/botnode/internal/testkit/simtest"

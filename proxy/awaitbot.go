@@ -9,7 +9,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // Reasons why a client's IDENTIFY has to wait for the bot's own connection to Discord. The client's READY lists the

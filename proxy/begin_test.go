@@ -11,7 +11,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/worker/link"
 )

@@ -12,7 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/worker/controller"
 )
 

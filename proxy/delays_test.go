@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/rest"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/worker/link"
 )
 

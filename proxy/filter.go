@@ -3,7 +3,7 @@ package proxy
 import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // filter decides which events a session gets. In a countedSession each event that passes takes a sequence number, which

@@ -11,7 +11,7 @@ import (
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // The sizes of answers to Request Guild Members, which is op 8 (events/gateway-events.mdx, "Request Guild Members").

@@ -13,10 +13,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/internal/botlog"
-	"github.com/botnode/botnode/internal/connlimit"
-	"github.com/botnode/botnode/internal/pause"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/diagnostics/botlog"
+	"github.com/botnode/botnode/internal/diagnostics/story"
+	"github.com/botnode/botnode/internal/network/connlimit"
 	"github.com/botnode/botnode/proxy/api"
 	"github.com/botnode/botnode/proxy/clients"
 	"github.com/botnode/botnode/worker/controller"

@@ -10,7 +10,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 	"github.com/botnode/botnode/proxy/clients"
 	"github.com/botnode/botnode/worker/controller"
 	"github.com/botnode/botnode/worker/protocol"

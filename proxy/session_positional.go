@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // positionalSession is the numbering of a session that was opened before version 5 of the cluster's rules. An event's

@@ -5,7 +5,7 @@ import (
 	"io"
 	"testing"
 
-	"github.com/botnode/botnode/internal/certfile"
+	"github.com/botnode/botnode/internal/network/certfile"
 	"github.com/botnode/botnode/internal/testkit/certtest"
 	"github.com/botnode/botnode/internal/testkit/testproc"
 )

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 const (

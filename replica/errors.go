@@ -3,7 +3,7 @@ package replica
 import (
 	"errors"
 
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // Errors of a replica, wrapped with their cause.

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/urgency"
+	"github.com/botnode/botnode/internal/events/urgency"
 	"github.com/botnode/botnode/shard/protocol"
 )
 

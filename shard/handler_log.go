@@ -8,8 +8,8 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/logthrottle"
-	"github.com/botnode/botnode/internal/origin"
+	"github.com/botnode/botnode/internal/diagnostics/logthrottle"
+	"github.com/botnode/botnode/internal/events/origin"
 )
 
 // handlerLogKey identifies a problem of one handler, which may recur at every event.

@@ -9,12 +9,12 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// errPartsLost means that a late part of another command has replaced the committed parts of this command. As after any
-// other error, the owner proposes the command again.
-var errPartsLost = errors.New("replication of a large event was interrupted by another write")
+// errFragmentsLost means that a late fragment of another command has replaced the committed fragments of this command.
+// As after any other error, the owner proposes the command again.
+var errFragmentsLost = errors.New("replication of a large event was interrupted by another write")
 
-// submit proposes one of the owner's commands. A large event is split into parts, so that other shards' commands can
-// pass in between.
+// submit proposes one of the owner's commands. A large event is split into fragments, so that other shards' commands
+// can pass in between.
 func (ol *ownerLoop) submit(p protocol.Propose, done func(fsm.Result, error)) {
 	encoded := fsm.Encode(p.Generation, p.Cmd)
 	if sharer, ok := ol.m.o.Proposer.(batchingProposer); ok && p.Shared {
@@ -22,25 +22,27 @@ func (ol *ownerLoop) submit(p protocol.Propose, done func(fsm.Result, error)) {
 		return
 	}
 	events, split := p.Cmd.(*fsm.Events)
-	split = split && len(encoded) >= fsm.PartsFrom && len(encoded) <= fsm.MaxCommand
+	split = split && len(encoded) >= fsm.FragmentsFrom && len(encoded) <= fsm.MaxCommand
 	if split {
-		ol.m.o.Machine.View(func(_ uint64, s *fsm.State) { split = s.Allows(fsm.KindPart) })
+		ol.m.o.Machine.View(func(_ uint64, s *fsm.State) { split = s.Allows(fsm.KindFragment) })
 	}
 	if !split {
 		ol.m.submit(encoded, done)
 		return
 	}
-	ol.wg.Go(func() { done(ol.commitParts(p.Generation, events, encoded)) })
+	ol.wg.Go(func() { done(ol.commitFragments(p.Generation, events, encoded)) })
 }
 
-// commitParts commits one part after the other, and returns the command's outcome.
-func (ol *ownerLoop) commitParts(generation uint64, events *fsm.Events, encoded []byte) (res fsm.Result, err error) {
-	for part := range fsm.Parts(events, encoded) {
-		res, err = ol.m.submitAndWait(fsm.Encode(generation, part))
+// commitFragments commits one fragment after the other, and returns the command's outcome.
+func (ol *ownerLoop) commitFragments(
+	generation uint64, events *fsm.Events, encoded []byte,
+) (res fsm.Result, err error) {
+	for fragment := range fsm.Fragments(events, encoded) {
+		res, err = ol.m.submitAndWait(fsm.Encode(generation, fragment))
 		if err == nil && res.Code == fsm.Conflict {
-			err = errPartsLost
+			err = errFragmentsLost
 		}
-		if err != nil || !tookEffect(res) || res.C >= part.Last {
+		if err != nil || !tookEffect(res) || res.C >= fragment.Last {
 			break
 		}
 	}

@@ -11,9 +11,9 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-// TestLargeEventGoesInParts: it is handled once, though a part gets lost and another command's replaces
+// TestLargeEventGoesInFragments: it is handled once, though a fragment gets lost and another command's replaces
 // those that were committed.
-func TestLargeEventGoesInParts(t *testing.T) {
+func TestLargeEventGoesInFragments(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		const members = 8000
 		handled := &recorder{seen: make(map[discord.Snowflake][]string)}
@@ -21,18 +21,18 @@ func TestLargeEventGoesInParts(t *testing.T) {
 		p.do(&fsm.Interests{Bot: "default",
 			List: []fsm.Interest{{Type: discord.EventGuildCreate, Handlers: []string{"h"}}}})
 		var sent atomic.Int32
-		p.losing(func(c fsm.Command) bool { return c.Kind() == fsm.KindPart && sent.Add(1) == 2 })
+		p.losing(func(c fsm.Command) bool { return c.Kind() == fsm.KindFragment && sent.Add(1) == 2 })
 		p.answering(func(c fsm.Command) {
-			if part, ok := c.(*fsm.Part); ok && sent.Load() == 5 {
-				part.At, part.Sum = 0, fsm.Digest{}
-				p.do(part)
+			if fragment, ok := c.(*fsm.Fragment); ok && sent.Load() == 5 {
+				fragment.At, fragment.Sum = 0, fsm.Digest{}
+				p.do(fragment)
 			}
 		})
 		guild := discord.Snowflake(d.AddGuild(members))
 		wait.Until(t, "the guild is handled", func() bool { return len(handled.of(guild)) > 0 })
 		awaitDone(t, p)
 		if n := len(handled.of(guild)); n != 1 || sent.Load() < 10 || gapsOf(m) > 0 {
-			t.Errorf("handled %d times, after %d parts and %d gaps", n, sent.Load(), gapsOf(m))
+			t.Errorf("handled %d times, after %d fragments and %d gaps", n, sent.Load(), gapsOf(m))
 		}
 	})
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
-	"github.com/botnode/botnode/internal/urgency"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/events/urgency"
 	"github.com/botnode/botnode/shard/protocol"
 )
 

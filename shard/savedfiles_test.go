@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
@@ -24,8 +24,8 @@ func TestLeaderDropsSavedFilesAfterAWeek(t *testing.T) {
 	for rev, text := range []string{"old", "new"} {
 		set := fileset.Set{}.With(fileset.Changes{"a": {Path: "a", Contents: fileset.Of([]byte(text))}})
 		put := fsm.WriteFiles{Bot: "default", To: fsm.ToPut, Rev: uint64(rev), ID: uint64(rev + 1)}
-		for part := range put.Parts(fileset.Set{}, set) {
-			p.do(part)
+		for write := range put.Commands(fileset.Set{}, set) {
+			p.do(write)
 		}
 	}
 	saved := time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC)

@@ -12,8 +12,8 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/jsonscan"
-	"github.com/botnode/botnode/internal/urgency"
+	"github.com/botnode/botnode/internal/events/jsonscan"
+	"github.com/botnode/botnode/internal/events/urgency"
 	"github.com/botnode/botnode/shard/protocol"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // maxSpares bounds the idle connections that a node keeps open at Discord.

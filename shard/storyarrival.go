@@ -6,7 +6,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/story"
 )
 
 // arrival is a committed event that is to be recorded for its story.

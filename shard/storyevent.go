@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/origin"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/story"
+	"github.com/botnode/botnode/internal/events/origin"
 )
 
 // StoryEvent returns the description by which the records of a story name an entry. generation is the generation in

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/story"
 )
 
 // maxStoryTimers bounds the timers in the record of a run.

@@ -2,8 +2,8 @@ package shard
 
 import (
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/stack"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/stack"
+	"github.com/botnode/botnode/internal/diagnostics/story"
 )
 
 // Locator is implemented by Handlers that know where their code is.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // urgentFor is how long a person is taken to wait for the bot's response. Older events are a backlog.

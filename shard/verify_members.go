@@ -14,7 +14,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // Intervals for verifying members. Discord answers a request for a whole guild once in 30 s, and accepts 120 payloads

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/network/memnet"
 )
 
 func TestRestartIsDeathThenUp(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/internal/rawio"
+	"github.com/botnode/botnode/internal/network/rawio"
 )
 
 // Network creates sockets, with the signatures of package net. Its methods must fail with the kernel's errors, because

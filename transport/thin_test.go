@@ -4,7 +4,7 @@ import (
 	"context"
 	"testing"
 
-	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/network/memnet"
 )
 
 // TestLargeCallKeepsItsLink: a request and its answer each take longer than a link may be silent.

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/botnode/botnode/internal/stack"
+	"github.com/botnode/botnode/internal/diagnostics/stack"
 )
 
 // outputTimeout bounds the wait for a program's last output after its end. A process that has left the program's

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/botnode/botnode/internal/redact"
+	"github.com/botnode/botnode/internal/diagnostics/redact"
 	"github.com/botnode/botnode/worker/link"
 )
 

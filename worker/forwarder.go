@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // lingerTime is how long a connection stays open after one side has ended, so that the node can still read what the

@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/botnode/botnode/internal/proctable"
+	"github.com/botnode/botnode/internal/system/proctable"
 )
 
 // processAttributes starts a worker's first process in a session and a process group of its own. Pdeathsig has that

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/internal/botlog"
+	"github.com/botnode/botnode/internal/diagnostics/botlog"
 )
 
 // progressEvery is how often a line that is being rewritten, as a progress bar is, has its state passed on.

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/botnode/botnode/internal/errpattern"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/diagnostics/errpattern"
 )
 
 // countKillsEvery is how often the kernel's count of kills is read, to know how old a kill is.

@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/botnode/botnode/internal/errpattern"
+	"github.com/botnode/botnode/internal/diagnostics/errpattern"
 	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/worker/link"
 )

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/botnode/botnode/internal/botlog"
-	"github.com/botnode/botnode/internal/redact"
+	"github.com/botnode/botnode/internal/diagnostics/botlog"
+	"github.com/botnode/botnode/internal/diagnostics/redact"
 )
 
 // Line is a line that a copy (one run of the worker's program) has printed. It has no control characters but tabs.

@@ -15,7 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/botnode/botnode/internal/redact"
+	"github.com/botnode/botnode/internal/diagnostics/redact"
 	"github.com/botnode/botnode/worker/link"
 )
 

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/botnode/botnode/internal/botlog"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/diagnostics/botlog"
 	"github.com/botnode/botnode/worker/link"
 )
 

@@ -12,8 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/botnode/botnode/internal/botlog"
-	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/diagnostics/botlog"
+	"github.com/botnode/botnode/internal/network/memnet"
 	"github.com/botnode/botnode/worker/link"
 )
 

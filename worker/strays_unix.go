@@ -8,7 +8,7 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/botnode/botnode/internal/proctable"
+	"github.com/botnode/botnode/internal/system/proctable"
 )
 
 // markVariable is an environment variable that has a different value in each copy. It tells to which copy a process

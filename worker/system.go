@@ -5,7 +5,7 @@ import (
 	"net"
 	"syscall"
 
-	"github.com/botnode/botnode/internal/rawio"
+	"github.com/botnode/botnode/internal/network/rawio"
 )
 
 // System is what a supervisor needs from its machine. A test on a virtual clock implements it with scripted programs in

@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/term"
 
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // pollEvery is how often the processes of a tree are checked while they are ending.

@@ -3,7 +3,7 @@ package worker
 import (
 	"time"
 
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/worker/link"
 )
 

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/internal/wire"
-	"github.com/botnode/botnode/internal/access"
+	"github.com/botnode/botnode/internal/operator/access"
 )
 
 // AdminRight says what the holder of an admin token may do. Compare rights with its method Covers.

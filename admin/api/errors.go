@@ -1,6 +1,6 @@
 package api
 
-import "github.com/botnode/botnode/internal/errs"
+import "github.com/botnode/botnode/internal/operator/errs"
 
 // The errors of a Client, for errors.Is, each with its code.
 var (

@@ -10,7 +10,9 @@ import (
 // TestImportsAreLight keeps Raft, the replicated state, Prometheus, zap and disgo out of a program that only calls
 // the API. It lists what is allowed beside the standard library, so that no new heavy package slips through either.
 func TestImportsAreLight(t *testing.T) {
-	allowed := []string{"admin/api", "admin/internal/wire", "discord", "internal/access", "internal/errs"}
+	allowed := []string{
+		"admin/api", "admin/internal/wire", "discord", "internal/operator/access", "internal/operator/errs",
+	}
 	const format = "{{if not .Standard}}{{.ImportPath}}{{end}}"
 	out, err := exec.CommandContext(t.Context(), "go", "list", "-deps", "-f", format, ".").Output()
 	if err != nil || len(out) == 0 {

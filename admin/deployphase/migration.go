@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // CheckWithoutMigration returns the refusal of a deploy that says nothing about a migration, or nil. If the migration

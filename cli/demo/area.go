@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // animate redraws the live area, the chart below the demo's timeline, ten times a second until stop is called.

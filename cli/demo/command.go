@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/botnode/botnode/internal/browser"
+	"github.com/botnode/botnode/internal/system/browser"
 )
 
 // Command is `botnode demo`. On a terminal it uses colors and redraws live; elsewhere, or with

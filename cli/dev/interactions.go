@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/pause"
-	"github.com/botnode/botnode/internal/suggest"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/input/suggest"
 	"github.com/botnode/botnode/node/lab"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/botnode/botnode/cli"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/proxy"
 	"github.com/botnode/botnode/proxy/clients"
 )

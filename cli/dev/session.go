@@ -16,9 +16,9 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/deferral"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/events/deferral"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/lab"
 )

@@ -11,8 +11,8 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/rest"
-	"github.com/botnode/botnode/internal/deferral"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/events/deferral"
 )
 
 const errNotDeferred = skip("it needs a deferred click")

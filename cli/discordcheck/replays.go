@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/shard/protocol"
 )
 

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/plural"
-	"github.com/botnode/botnode/internal/redact"
+	"github.com/botnode/botnode/internal/base/plural"
+	"github.com/botnode/botnode/internal/diagnostics/redact"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"text/template"
 
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // templates has one template for each file of a new bot. The suffix .tmpl hides the templates from Go's tools.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // run runs `botnode new`.

@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/backupfile"
-	"github.com/botnode/botnode/internal/durable"
-	"github.com/botnode/botnode/internal/offsite"
-	"github.com/botnode/botnode/internal/project"
+	"github.com/botnode/botnode/internal/hosts/project"
+	"github.com/botnode/botnode/internal/storage/backupfile"
+	"github.com/botnode/botnode/internal/storage/durable"
+	"github.com/botnode/botnode/internal/storage/offsite"
 )
 
 // This file has the backups leave the hosts: to this computer, and to S3.

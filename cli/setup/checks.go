@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/ssh"
+	"github.com/botnode/botnode/internal/hosts/ssh"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // This file checks whether the wanted hosts can run the bot.

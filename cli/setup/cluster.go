@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/pause"
-	"github.com/botnode/botnode/internal/tunnel"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/hosts/tunnel"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/trust"
 )
 

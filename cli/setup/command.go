@@ -8,8 +8,8 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/project"
+	"github.com/botnode/botnode/internal/hosts/project"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // The bot's command is written in the project file, and a deploy brings it to the cluster. A node's service has a

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/internal/ssh"
+	"github.com/botnode/botnode/internal/hosts/ssh"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // This file finds the copies of the bot's data before its first start, shows them, and asks which one goes live.

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/durable"
+	"github.com/botnode/botnode/internal/storage/durable"
 	"github.com/botnode/botnode/worker/releases"
 )
 

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/botnode/botnode/internal/project"
-	"github.com/botnode/botnode/internal/ssh"
+	"github.com/botnode/botnode/internal/hosts/project"
+	"github.com/botnode/botnode/internal/hosts/ssh"
 )
 
 // facts are all that a plan is made from.

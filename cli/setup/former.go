@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/cli/setup/pm2"
-	"github.com/botnode/botnode/internal/configfile"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/ssh"
+	"github.com/botnode/botnode/internal/hosts/ssh"
+	"github.com/botnode/botnode/internal/input/configfile"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // This file finds out how pm2 has run the bot: from the saved list on the host whose data goes live, or else from this

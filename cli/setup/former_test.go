@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/cli/setup/pm2"
-	"github.com/botnode/botnode/internal/project"
-	"github.com/botnode/botnode/internal/ssh"
+	"github.com/botnode/botnode/internal/hosts/project"
+	"github.com/botnode/botnode/internal/hosts/ssh"
 )
 
 const (

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/botnode/botnode/internal/instance"
-	"github.com/botnode/botnode/internal/plural"
-	"github.com/botnode/botnode/internal/ssh"
+	"github.com/botnode/botnode/internal/base/plural"
+	"github.com/botnode/botnode/internal/hosts/instance"
+	"github.com/botnode/botnode/internal/hosts/ssh"
 )
 
 // This file chooses the instance that the bot has on each host.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/internal/instance"
-	"github.com/botnode/botnode/internal/project"
+	"github.com/botnode/botnode/internal/hosts/instance"
+	"github.com/botnode/botnode/internal/hosts/project"
 )
 
 func numbered(text string) instance.Instance {

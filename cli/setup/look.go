@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/botnode/botnode/internal/ssh"
+	"github.com/botnode/botnode/internal/hosts/ssh"
 )
 
 // lookTimeout bounds the look at one host.

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/internal/instance"
-	"github.com/botnode/botnode/internal/ssh"
-	"github.com/botnode/botnode/internal/tunnel"
+	"github.com/botnode/botnode/internal/hosts/instance"
+	"github.com/botnode/botnode/internal/hosts/ssh"
+	"github.com/botnode/botnode/internal/hosts/tunnel"
 )
 
 // machine is what a look has found at one host.

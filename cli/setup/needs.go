@@ -10,8 +10,8 @@ import (
 	"github.com/Masterminds/semver/v3"
 	"github.com/tidwall/gjson"
 
-	"github.com/botnode/botnode/internal/configfile"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/input/configfile"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 	"github.com/botnode/botnode/worker/releases"
 )
 

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/botnode/botnode/internal/project"
-	"github.com/botnode/botnode/internal/ssh"
+	"github.com/botnode/botnode/internal/hosts/project"
+	"github.com/botnode/botnode/internal/hosts/ssh"
 )
 
 // action is a kind of step.

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/cli/setup/pm2"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/project"
+	"github.com/botnode/botnode/internal/hosts/project"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/worker/link"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/ssh"
+	"github.com/botnode/botnode/internal/hosts/ssh"
 )
 
 // This file plans the cluster's members. The order of its steps protects the quorum: members that are down are started

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // This file plans the move from the place where the bot has run so far: which copy of its data goes live, and that the

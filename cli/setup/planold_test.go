@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/internal/ssh"
+	"github.com/botnode/botnode/internal/hosts/ssh"
 )
 
 func copyIn(from source) *dataCopy {

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/internal/plural"
+	"github.com/botnode/botnode/internal/base/plural"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 	"github.com/botnode/botnode/worker"
 )
 

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/backupfile"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/storage/backupfile"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // saved is the time of the backup in these tests.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/project"
+	"github.com/botnode/botnode/internal/hosts/project"
 )
 
 // This file plans --uninstall. Nothing is deleted before all is saved and all nodes are off.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/botnode/botnode/internal/ssh"
+	"github.com/botnode/botnode/internal/hosts/ssh"
 )
 
 // probePorts finds out which hosts can't reach each other on the cluster's port. It does nothing if no host is new.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/internal/ssh"
+	"github.com/botnode/botnode/internal/hosts/ssh"
 )
 
 func TestTheCureForPowerShellRunsThere(t *testing.T) {

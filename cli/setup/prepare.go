@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/cli/setup/pm2"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/project"
-	"github.com/botnode/botnode/internal/ssh"
+	"github.com/botnode/botnode/internal/hosts/project"
+	"github.com/botnode/botnode/internal/hosts/ssh"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // This file completes the command line from the project file, the project's secrets and the bot's folder.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 func TestWhatCodeWritesIsProposedUnlessItIsATest(t *testing.T) {

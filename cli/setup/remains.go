@@ -11,8 +11,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/internal/ssh"
+	"github.com/botnode/botnode/internal/hosts/ssh"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // This file finds the copies of the bot's data that outlast a node's data directory.

@@ -6,8 +6,8 @@ import (
 	"io"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // restore gives the new cluster the backup's state, with the files that the plan has chosen.

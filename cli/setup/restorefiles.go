@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/backupfile"
-	"github.com/botnode/botnode/internal/disk"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/storage/backupfile"
+	"github.com/botnode/botnode/internal/storage/disk"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // This file puts a host's files into the backup before that is restored. The cluster so gets both in one step, and

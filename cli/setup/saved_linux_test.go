@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/internal/ssh"
+	"github.com/botnode/botnode/internal/hosts/ssh"
 )
 
 // runSaved calls a function of scripts/saved.sh, with the lists in dir/pm2.

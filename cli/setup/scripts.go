@@ -7,7 +7,7 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/botnode/botnode/internal/ssh"
+	"github.com/botnode/botnode/internal/hosts/ssh"
 )
 
 //go:embed scripts/*.sh

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/plural"
-	"github.com/botnode/botnode/internal/project"
-	"github.com/botnode/botnode/internal/ssh"
-	"github.com/botnode/botnode/internal/tunnel"
+	"github.com/botnode/botnode/internal/base/plural"
+	"github.com/botnode/botnode/internal/hosts/project"
+	"github.com/botnode/botnode/internal/hosts/ssh"
+	"github.com/botnode/botnode/internal/hosts/tunnel"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // Options are the command line of a run, and what the run needs of the program around it.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/botnode/botnode/internal/project"
-	"github.com/botnode/botnode/internal/tunnel"
+	"github.com/botnode/botnode/internal/hosts/project"
+	"github.com/botnode/botnode/internal/hosts/tunnel"
 )
 
 // printBot names the bot, if this computer has set it up before. The folder may be another one, with the same token.

@@ -13,11 +13,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/internal/filekind"
-	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/internal/filetar"
-	"github.com/botnode/botnode/internal/pack"
-	"github.com/botnode/botnode/internal/ssh"
+	"github.com/botnode/botnode/internal/hosts/ssh"
+	"github.com/botnode/botnode/internal/workerfiles/filekind"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/filetar"
+	"github.com/botnode/botnode/internal/workerfiles/pack"
 )
 
 // source is a folder with the bot's data and secrets. It is only ever read.

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/ssh"
+	"github.com/botnode/botnode/internal/hosts/ssh"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // This file takes the steps that concern hosts and members. Each step waits for its own effect.

@@ -14,7 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/botnode/botnode/deploy"
-	"github.com/botnode/botnode/internal/instance"
+	"github.com/botnode/botnode/internal/hosts/instance"
 )
 
 // unitPath is where systemd lets a unit find programs.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 func TestWhenTheBotCountsAsRunning(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/consensus"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // retryMin and retryMax bound the pause between two attempts of Propose.

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/botnode/botnode/consensus"
-	"github.com/botnode/botnode/internal/varint"
+	"github.com/botnode/botnode/internal/base/varint"
 )
 
 // The first byte of a request says what is asked of the leader.

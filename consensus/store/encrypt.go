@@ -10,7 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
-	"github.com/botnode/botnode/internal/datakey"
+	"github.com/botnode/botnode/internal/storage/datakey"
 	"github.com/botnode/botnode/trust"
 )
 

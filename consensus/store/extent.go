@@ -10,7 +10,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"github.com/botnode/botnode/internal/durable"
+	"github.com/botnode/botnode/internal/storage/durable"
 )
 
 // order is the byte order of the extent and of entry checksums.

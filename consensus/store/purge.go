@@ -7,8 +7,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/botnode/botnode/internal/disk"
-	"github.com/botnode/botnode/internal/durable"
+	"github.com/botnode/botnode/internal/storage/disk"
+	"github.com/botnode/botnode/internal/storage/durable"
 )
 
 // errOvertaken says that the leader's snapshot arrived during a purge.

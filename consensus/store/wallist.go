@@ -9,7 +9,7 @@ import (
 
 	"github.com/hashicorp/raft-wal/types"
 
-	"github.com/botnode/botnode/internal/durable"
+	"github.com/botnode/botnode/internal/storage/durable"
 )
 
 // walListFile lists the log's files.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
-	"github.com/botnode/botnode/internal/outbound"
+	"github.com/botnode/botnode/internal/network/outbound"
 )
 
 // spareHeadStart is how long the handshake on a spare connection runs before a new connection is tried beside it. The

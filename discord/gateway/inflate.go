@@ -9,7 +9,7 @@ import (
 	"github.com/klauspost/compress/flate"
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/botnode/botnode/internal/bigbuf"
+	"github.com/botnode/botnode/internal/base/bigbuf"
 )
 
 // Compression is the transport compression of a connection

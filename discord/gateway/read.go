@@ -7,7 +7,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/bigbuf"
+	"github.com/botnode/botnode/internal/base/bigbuf"
 )
 
 // receiver reads gateway messages into buffers that it reuses.

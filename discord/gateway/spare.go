@@ -11,7 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/botnode/botnode/internal/outbound"
+	"github.com/botnode/botnode/internal/network/outbound"
 )
 
 const (

@@ -4,7 +4,7 @@ import (
 	"context"
 	"net"
 
-	"github.com/botnode/botnode/internal/rawio"
+	"github.com/botnode/botnode/internal/network/rawio"
 )
 
 // dialTCP opens a connection on the machine's network.

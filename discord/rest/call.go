@@ -7,8 +7,8 @@ import (
 	"net/http"
 	"time"
 
-	"github.com/botnode/botnode/internal/pause"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/diagnostics/story"
 )
 
 // call is one request on its way, over all its tries.

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/events/deferral"
 )
 
 const (

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/rest"
-	"github.com/botnode/botnode/internal/deferral"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/events/deferral"
 )
 
 // runCompleting calls runOnce. If the response may have an interaction's follow-up, it then adds the field

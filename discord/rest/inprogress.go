@@ -9,7 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/internal/logthrottle"
+	"github.com/botnode/botnode/internal/diagnostics/logthrottle"
 )
 
 // InProgress is a set of locks, one for each name. It lets only one request of a name be in progress at a time, so that

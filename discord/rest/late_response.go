@@ -7,8 +7,8 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"github.com/botnode/botnode/internal/deferral"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/deferral"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // resourceType returns the type of the resource in Discord's response to this answer, or 0 if that response has no

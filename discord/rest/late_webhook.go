@@ -9,7 +9,7 @@ import (
 	"path"
 	"slices"
 
-	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/events/deferral"
 )
 
 var errNoMessage = errors.New("rest: can't fill a deferral: the request's body has no JSON object")

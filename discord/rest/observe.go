@@ -11,8 +11,8 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/deferral"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/story"
+	"github.com/botnode/botnode/internal/events/deferral"
 )
 
 // Observer is told what becomes of requests to the API, also of those that aren't sent.

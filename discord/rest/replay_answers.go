@@ -13,7 +13,7 @@ import (
 	"github.com/tidwall/gjson"
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/internal/logthrottle"
+	"github.com/botnode/botnode/internal/diagnostics/logthrottle"
 )
 
 // An event may run again after a crash, and a client may repeat a request. This file keeps such a repeat from creating

@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/botnode/botnode/internal/logthrottle"
-	"github.com/botnode/botnode/internal/outbound"
+	"github.com/botnode/botnode/internal/diagnostics/logthrottle"
+	"github.com/botnode/botnode/internal/network/outbound"
 )
 
 // idleConnections is how many connections to the API are kept open for later requests.

@@ -18,7 +18,7 @@ import (
 	"go.uber.org/goleak"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/network/memnet"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )

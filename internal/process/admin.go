@@ -9,8 +9,8 @@ import (
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/admin/console"
-	"github.com/botnode/botnode/internal/certfile"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/network/certfile"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // adminTimeout is how long an admin server's requests may take when it stops.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/node/status"
 	"github.com/botnode/botnode/worker"
 	"github.com/botnode/botnode/worker/survey"

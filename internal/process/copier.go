@@ -5,9 +5,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/botnode/botnode/internal/metrics"
-	"github.com/botnode/botnode/internal/offsite"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/diagnostics/metrics"
+	"github.com/botnode/botnode/internal/storage/offsite"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/status"
 )

@@ -11,9 +11,9 @@ import (
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/consensus/store"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/certfile"
-	"github.com/botnode/botnode/internal/disk"
-	"github.com/botnode/botnode/internal/metrics"
+	"github.com/botnode/botnode/internal/diagnostics/metrics"
+	"github.com/botnode/botnode/internal/network/certfile"
+	"github.com/botnode/botnode/internal/storage/disk"
 	"github.com/botnode/botnode/node"
 )
 

@@ -6,7 +6,7 @@ import (
 	"net"
 
 	"github.com/botnode/botnode/admin"
-	"github.com/botnode/botnode/internal/certfile"
+	"github.com/botnode/botnode/internal/network/certfile"
 )
 
 // Endpoint is where a server listens. The zero value switches the server off.

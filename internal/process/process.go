@@ -20,9 +20,9 @@ import (
 	"sync/atomic"
 
 	"github.com/botnode/botnode/admin"
-	"github.com/botnode/botnode/internal/cleanup"
-	"github.com/botnode/botnode/internal/metrics"
-	"github.com/botnode/botnode/internal/offsite"
+	"github.com/botnode/botnode/internal/base/cleanup"
+	"github.com/botnode/botnode/internal/diagnostics/metrics"
+	"github.com/botnode/botnode/internal/storage/offsite"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/proxy"
 	"github.com/botnode/botnode/worker"

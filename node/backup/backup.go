@@ -17,9 +17,9 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/backupfile"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/storage/backupfile"
 	"github.com/botnode/botnode/replica"
 	"github.com/botnode/botnode/trust"
 )

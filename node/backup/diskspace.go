@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/botnode/botnode/internal/disk"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/storage/disk"
 )
 
 const (

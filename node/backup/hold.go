@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // After a restore the bots may be held: they stay offline until `botnode unhold`. That keeps a restore into the wrong

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // TestRoomInMemory: what counts is what is in use, and what was unpacked.

@@ -10,8 +10,8 @@ import (
 	"sync"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/backupfile"
-	"github.com/botnode/botnode/internal/offsite"
+	"github.com/botnode/botnode/internal/storage/backupfile"
+	"github.com/botnode/botnode/internal/storage/offsite"
 )
 
 // The places of a backup. PlaceNode is followed by the node's id.

@@ -11,7 +11,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // memoryBudget is the machine's memory in bytes, and bounds what a backup may unpack to. A small file can

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/backupfile"
+	"github.com/botnode/botnode/internal/storage/backupfile"
 )
 
 // Bounds of the search for a backup's cluster. Machines that are gone often don't refuse a connection.

@@ -13,9 +13,9 @@ import (
 
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/datakey"
-	"github.com/botnode/botnode/internal/durable"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/storage/datakey"
+	"github.com/botnode/botnode/internal/storage/durable"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node/keys"
 	"github.com/botnode/botnode/trust"

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"io"
 
-	"github.com/botnode/botnode/internal/datakey"
-	"github.com/botnode/botnode/internal/disk"
+	"github.com/botnode/botnode/internal/storage/datakey"
+	"github.com/botnode/botnode/internal/storage/disk"
 	"github.com/botnode/botnode/trust"
 )
 

@@ -6,8 +6,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/consensus"
-	"github.com/botnode/botnode/internal/datakey"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/storage/datakey"
 	"github.com/botnode/botnode/node/keys"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/transport"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/transport"
 )
 

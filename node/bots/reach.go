@@ -12,8 +12,8 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/outbound"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/network/outbound"
 )
 
 // A spare node has no connection to Discord, so only a take-over would show that it can't make one. Each node therefore

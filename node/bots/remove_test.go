@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // TestNoRemovalIsProposedBeforeItsRules: a node of rules 6 would stop at the command.

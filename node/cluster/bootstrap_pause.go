@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/durable"
+	"github.com/botnode/botnode/internal/storage/durable"
 )
 
 // bootstrapFile exists in a node's directory from the bootstrap of a cluster until that cluster runs its

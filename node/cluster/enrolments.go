@@ -10,7 +10,7 @@ import (
 
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // enrolGrace is how long a machine with a new certificate has to become a member. A joining node asks for admission

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node/peers"
 )

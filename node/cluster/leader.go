@@ -10,8 +10,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/node/peers"
 	"github.com/botnode/botnode/replica"
 )

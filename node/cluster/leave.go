@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/node/peers"
 )
 

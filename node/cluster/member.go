@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/botnode/botnode/admin"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/node/peers"
 )
 

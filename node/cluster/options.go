@@ -45,7 +45,7 @@ type Options struct {
 	// HoldBots keeps the bots of a cluster that this node bootstraps offline, until `botnode unhold`.
 	HoldBots bool
 
-	// The other parts of the node.
+	// The other components of the node.
 	ClusterID *ID
 	Identity  *membership.Identity
 	Gossip    *membership.Membership

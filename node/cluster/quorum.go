@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/consensus"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // majorityTimeout is how long a node that has just been started may take to hear its leader.

@@ -9,9 +9,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/consensus"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/logthrottle"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/diagnostics/logthrottle"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/membership"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/consensus"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // stepDownTimeout bounds the wait for another leader. stepDownRetry is the pause between two transfer

@@ -13,8 +13,8 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/diagnostics/story"
 	"github.com/botnode/botnode/replica"
 )
 

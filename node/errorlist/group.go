@@ -14,9 +14,9 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errpattern"
-	"github.com/botnode/botnode/internal/stack"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/errpattern"
+	"github.com/botnode/botnode/internal/diagnostics/stack"
+	"github.com/botnode/botnode/internal/diagnostics/story"
 )
 
 // Bounds of a group's texts, in bytes.

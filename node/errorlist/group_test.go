@@ -6,9 +6,9 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/redact"
-	"github.com/botnode/botnode/internal/stack"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/redact"
+	"github.com/botnode/botnode/internal/diagnostics/stack"
+	"github.com/botnode/botnode/internal/diagnostics/story"
 )
 
 func threw(text, file string, line int) story.Run {

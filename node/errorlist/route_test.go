@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/story"
 )
 
 func TestARefusalQuotesNoUser(t *testing.T) {

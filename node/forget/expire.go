@@ -9,7 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // A bot's retain_time is divided into 30 periods, which are days by default. As soon as any event is older than

@@ -10,7 +10,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/transport"
 	"github.com/botnode/botnode/trust"

@@ -16,7 +16,7 @@ import (
 
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/authlimit"
+	"github.com/botnode/botnode/internal/network/authlimit"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/replica"
 	"github.com/botnode/botnode/transport"

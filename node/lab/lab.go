@@ -25,7 +25,7 @@ import (
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/network/memnet"
 	"github.com/botnode/botnode/internal/process"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/shard/protocol"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/internal/author/interactions"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // stallCheck is how often the lab checks that its process is running. If a check comes twice as late, the process has

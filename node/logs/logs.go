@@ -12,7 +12,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/botlog"
+	"github.com/botnode/botnode/internal/diagnostics/botlog"
 	"github.com/botnode/botnode/node/peers"
 	"github.com/botnode/botnode/replica"
 )

@@ -11,7 +11,7 @@ import (
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/botlog"
+	"github.com/botnode/botnode/internal/diagnostics/botlog"
 	"github.com/botnode/botnode/node/peers"
 )
 
@@ -24,8 +24,8 @@ const (
 
 var _ admin.LogReader = (*Logs)(nil)
 
-// part is one node's answer to a query.
-type part struct {
+// nodeAnswer is one node's answer to a query.
+type nodeAnswer struct {
 	node string
 	botlog.Result
 }
@@ -60,31 +60,31 @@ func (l *Logs) Read(ctx context.Context, bot string, q api.LogsQuery) (_ api.Log
 		// read like any other page. A node that is missing now will show only its later lines.
 		times := query
 		times.Last = q.Last
-		parts, missing := l.ask(ctx, nodes, times, at, searchTimeout)
+		answers, missing := l.ask(ctx, nodes, times, at, searchTimeout)
 		out.Missing = append(out.Missing, missing...)
-		begin := max(at.Others, beforeLast(parts, q.Last))
+		begin := max(at.Others, beforeLast(answers, q.Last))
 		at = newCursor(now)
 		at.Began = begin
 		nodes = nil
-		for _, p := range parts {
+		for _, p := range answers {
 			at.Nodes[p.node] = begin
 			nodes = append(nodes, p.node)
 		}
 	}
-	parts, missing := l.ask(ctx, nodes, query, at, pageTimeout)
+	answers, missing := l.ask(ctx, nodes, query, at, pageTimeout)
 	for _, m := range missing {
 		if !slices.Contains(out.Missing, m) {
 			out.Missing = append(out.Missing, m)
 		}
 	}
-	lines, more := page(parts, at)
+	lines, more := page(answers, at)
 	for _, line := range lines {
 		for _, leading := range line.Leading {
 			out.Lines = append(out.Lines, nodeLine{line.node, leading}.forAPI())
 		}
 		out.Lines = append(out.Lines, line.forAPI())
 	}
-	out.Dropped = dropped(parts)
+	out.Dropped = dropped(answers)
 	out.More = more
 	out.Cursor = at.String()
 	return out, ctx.Err()
@@ -96,10 +96,10 @@ func (l *Logs) Printed(
 	ctx context.Context, bot string, nodes []string, events []uint64, since time.Time,
 ) (lines map[uint64][]api.LogLine, complete bool) {
 	query := botlog.Query{Bot: l.identity(bot), Events: events}
-	parts, _ := l.ask(ctx, nodes, query, newCursor(since.UnixNano()), pageTimeout)
+	answers, _ := l.ask(ctx, nodes, query, newCursor(since.UnixNano()), pageTimeout)
 	lines = make(map[uint64][]api.LogLine)
-	complete = len(parts) == len(nodes)
-	for _, p := range parts {
+	complete = len(answers) == len(nodes)
+	for _, p := range answers {
 		if p.More || p.Damaged {
 			complete = false
 		}
@@ -113,7 +113,7 @@ func (l *Logs) Printed(
 // ask sends nodes a query for the lines after a cursor. It returns the answers, and says whose lines are missing.
 func (l *Logs) ask(
 	ctx context.Context, nodes []string, q botlog.Query, at cursor, timeout time.Duration,
-) (parts []part, missing []api.MissingLogs) {
+) (answers []nodeAnswer, missing []api.MissingLogs) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	replies := l.o.Peers.AskAll(ctx, nodes, l.Answer, func(node string) peers.Request {
@@ -124,13 +124,13 @@ func (l *Logs) ask(
 	})
 	for _, r := range replies {
 		if r.Err == nil && r.Logs != nil {
-			parts = append(parts, part{r.Node, cutAfter(*r.Logs, q.Until)})
+			answers = append(answers, nodeAnswer{r.Node, cutAfter(*r.Logs, q.Until)})
 		}
 		if why := cmp.Or(whyMissing(&r), whatIsIgnored(&q, r.Logs)); why != "" {
 			missing = append(missing, api.MissingLogs{Node: r.Node, Message: fmt.Sprintf("node %s %s", r.Node, why)})
 		}
 	}
-	return parts, missing
+	return answers, missing
 }
 
 // whyMissing ends a sentence about a node whose reply lacks lines. It returns "" for a complete reply.
@@ -181,8 +181,8 @@ func cutAfter(res botlog.Result, until int64) botlog.Result {
 }
 
 // dropped lists what the nodes say of lines that they don't have.
-func dropped(parts []part) (all []api.DroppedLogs) {
-	for _, p := range parts {
+func dropped(answers []nodeAnswer) (all []api.DroppedLogs) {
+	for _, p := range answers {
 		add := func(why string, at int64) {
 			if at != 0 {
 				all = append(all, api.DroppedLogs{Node: p.node, Why: why, AtMS: time.Unix(0, at).UnixMilli()})
@@ -195,9 +195,9 @@ func dropped(parts []part) (all []api.DroppedLogs) {
 }
 
 // beforeLast returns a time just before the last n of all nodes' lines; 0 if there are fewer.
-func beforeLast(parts []part, n int) int64 {
+func beforeLast(answers []nodeAnswer, n int) int64 {
 	var times []int64
-	for _, p := range parts {
+	for _, p := range answers {
 		times = append(times, p.Times...)
 	}
 	if len(times) < n {
@@ -209,9 +209,9 @@ func beforeLast(parts []part, n int) int64 {
 
 // page merges the nodes' pages into one, and moves the cursor to its end. The page ends where the first of the nodes'
 // pages that have more ends, since that node's next lines may be older than those of the others.
-func page(parts []part, at cursor) (lines []nodeLine, more bool) {
+func page(answers []nodeAnswer, at cursor) (lines []nodeLine, more bool) {
 	end := int64(math.MaxInt64)
-	for _, p := range parts {
+	for _, p := range answers {
 		if p.More {
 			end = min(end, p.Through)
 		}
@@ -223,7 +223,7 @@ func page(parts []part, at cursor) (lines []nodeLine, more bool) {
 	if len(lines) > botlog.PageLines {
 		end = min(end, lines[botlog.PageLines].At-1)
 	}
-	for _, p := range parts {
+	for _, p := range answers {
 		at.Nodes[p.node] = max(at.after(p.node), min(p.Through, end))
 	}
 	return slices.DeleteFunc(lines, func(l nodeLine) bool { return l.At > end }), end != math.MaxInt64

@@ -6,14 +6,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/internal/botlog"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/diagnostics/botlog"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/node/peers"
 )
 
 // partOf returns a node's page of at most size of its lines, which have the given times.
-func partOf(node string, times []int64, at cursor, size int) part {
-	p := part{node: node}
+func partOf(node string, times []int64, at cursor, size int) nodeAnswer {
+	p := nodeAnswer{node: node}
 	p.Through = max(at.after(node), slices.Max(times))
 	for _, t := range times {
 		if t <= at.after(node) {
@@ -41,7 +41,7 @@ func TestPagesOfSeveralNodesAreInOrder(t *testing.T) {
 		at := newCursor(0)
 		for more := true; more; {
 			var lines []nodeLine
-			lines, more = page([]part{partOf("joe", joe, at, size), partOf("mike", mike, at, size)}, at)
+			lines, more = page([]nodeAnswer{partOf("joe", joe, at, size), partOf("mike", mike, at, size)}, at)
 			if len(lines) > botlog.PageLines {
 				t.Errorf("a page has %d lines", len(lines))
 			}
@@ -59,8 +59,8 @@ func TestPagesOfSeveralNodesAreInOrder(t *testing.T) {
 func TestASlowClockLosesNoLine(t *testing.T) {
 	t.Parallel()
 	at := newCursor(0)
-	page([]part{partOf("joe", []int64{100}, at, 9), partOf("mike", []int64{1}, at, 9)}, at)
-	lines, _ := page([]part{partOf("joe", []int64{100}, at, 9), partOf("mike", []int64{1, 2}, at, 9)}, at)
+	page([]nodeAnswer{partOf("joe", []int64{100}, at, 9), partOf("mike", []int64{1}, at, 9)}, at)
+	lines, _ := page([]nodeAnswer{partOf("joe", []int64{100}, at, 9), partOf("mike", []int64{1, 2}, at, 9)}, at)
 	if len(lines) != 1 || lines[0].At != 2 {
 		t.Errorf("got %+v", lines)
 	}

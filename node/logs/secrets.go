@@ -5,7 +5,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/botnode/botnode/internal/redact"
+	"github.com/botnode/botnode/internal/diagnostics/redact"
 )
 
 // secrets are all secrets that the node has had since its start. One that was replaced stays hidden, because a process

@@ -7,7 +7,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/consensus"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/replica"
 )
 

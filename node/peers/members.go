@@ -6,7 +6,7 @@ import (
 	"sync"
 
 	"github.com/botnode/botnode/consensus"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/membership"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/backupfile"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/storage/backupfile"
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/node/peers"
 )

@@ -12,8 +12,8 @@ import (
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/bundle"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/diagnostics/bundle"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/node/peers"
 )
 
@@ -21,7 +21,7 @@ import (
 // a CPU profile for the given duration.
 type Inspector func(ctx context.Context, profile time.Duration) (files []bundle.File, secrets []string)
 
-// BundleTimeout is how long a node has for its part of a bundle, beyond the time of the profile.
+// BundleTimeout is how long a node has to pack its archive for a bundle, beyond the time of the profile.
 const BundleTimeout = 10 * time.Second
 
 var _ admin.Debugger = (*Cluster)(nil)
@@ -36,28 +36,29 @@ func (c *Cluster) DebugBundle(ctx context.Context, w io.Writer, profile time.Dur
 	}
 	slices.Sort(ids)
 	ids = slices.Compact(ids)
-	parts := make([][]byte, len(ids))
+	archives := make([][]byte, len(ids))
 	var wg sync.WaitGroup
 	for i, id := range ids {
-		wg.Go(func() { parts[i] = c.partOf(ctx, id, profile) })
+		wg.Go(func() { archives[i] = c.archiveOf(ctx, id, profile) })
 	}
 	wg.Wait()
-	return bundle.Join(w, parts)
+	return bundle.Join(w, archives)
 }
 
-// partOf asks a node for its part of a bundle. If the node doesn't answer, the part holds the error.
-func (c *Cluster) partOf(ctx context.Context, id string, profile time.Duration) []byte {
-	part, err := c.askPart(ctx, id, profile)
+// archiveOf asks a node to pack its archive for a bundle. If the node doesn't answer, the archive holds the error.
+func (c *Cluster) archiveOf(ctx context.Context, id string, profile time.Duration) []byte {
+	archive, err := c.askForArchive(ctx, id, profile)
 	if err == nil {
-		return part
+		return archive
 	}
-	part, _ = bundle.Pack(id, []bundle.File{{Name: "error.txt", Data: []byte(err.Error() + "\n")}}, nil) // can't fail
-	return part
+	reason := bundle.File{Name: "error.txt", Data: []byte(err.Error() + "\n")}
+	archive, _ = bundle.Pack(id, []bundle.File{reason}, nil) // can't fail
+	return archive
 }
 
-func (c *Cluster) askPart(ctx context.Context, id string, profile time.Duration) ([]byte, error) {
+func (c *Cluster) askForArchive(ctx context.Context, id string, profile time.Duration) ([]byte, error) {
 	if id == c.Self.ID {
-		return c.localPart(ctx, profile)
+		return c.localArchive(ctx, profile)
 	}
 	addr, ok := c.Peers.Reach(id)
 	if !ok {
@@ -70,14 +71,14 @@ func (c *Cluster) askPart(ctx context.Context, id string, profile time.Duration)
 	return a.Debug, nil
 }
 
-// answerBundle answers a request for this node's part of a bundle.
+// answerBundle answers a request for this node's archive for a bundle.
 func (c *Cluster) answerBundle(ctx context.Context, req peers.Request) (peers.Answer, error) {
-	part, err := c.localPart(ctx, time.Duration(req.Seconds)*time.Second)
-	return peers.Answer{Debug: part}, err
+	archive, err := c.localArchive(ctx, time.Duration(req.Seconds)*time.Second)
+	return peers.Answer{Debug: archive}, err
 }
 
-// localPart packs this node's part of a bundle.
-func (c *Cluster) localPart(ctx context.Context, profile time.Duration) ([]byte, error) {
+// localArchive packs this node's archive for a bundle.
+func (c *Cluster) localArchive(ctx context.Context, profile time.Duration) ([]byte, error) {
 	var files []bundle.File
 	var secrets []string
 	if c.Inspect != nil {
@@ -88,15 +89,15 @@ func (c *Cluster) localPart(ctx context.Context, profile time.Duration) ([]byte,
 	if err != nil {
 		files = append(files, bundle.File{Name: "status-error.txt", Data: []byte(err.Error() + "\n")})
 	}
-	for _, part := range []struct {
+	for _, file := range []struct {
 		name string
 		v    any
 	}{{"status.json", status}, {"bots.json", c.configurations()}} {
-		text, err := json.MarshalIndent(part.v, "", " ")
+		text, err := json.MarshalIndent(file.v, "", " ")
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", part.name, err)
+			return nil, fmt.Errorf("%s: %w", file.name, err)
 		}
-		files = append(files, bundle.File{Name: part.name, Data: text})
+		files = append(files, bundle.File{Name: file.name, Data: text})
 	}
 	slices.SortFunc(files, func(a, b bundle.File) int { return cmp.Compare(a.Name, b.Name) })
 	return bundle.Pack(c.Self.ID, files, secrets)

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/disk"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/storage/disk"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node/peers"
 )

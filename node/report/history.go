@@ -10,7 +10,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/node/peers"
 	"github.com/botnode/botnode/node/status"
 	"github.com/botnode/botnode/shard/protocol"

@@ -9,7 +9,7 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/disk"
+	"github.com/botnode/botnode/internal/storage/disk"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/node/bots"

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // rates are a node's counts of the last second. They don't change once they are published.

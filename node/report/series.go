@@ -18,7 +18,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/node/peers"
 	"github.com/botnode/botnode/node/status"
 )
@@ -148,17 +148,17 @@ func (h *History) saveSeries(ctx context.Context) {
 	save(time.Now())
 }
 
-// writeSeries writes a series store's parts one after the other, and returns how far they go.
+// writeSeries writes a series store's pages one after the other, and returns how far they go.
 func writeSeries(path string, l *status.SeriesStore) (status.Cursor, error) {
 	var b bytes.Buffer
 	w, _ := gzip.NewWriterLevel(&b, gzip.BestSpeed) // the level is valid
-	part := status.Periods{More: true}
-	for part.More {
-		part = l.After(part.Cursor)
-		_ = json.NewEncoder(w).Encode(part.List) // plain fields, to memory
+	page := status.Periods{More: true}
+	for page.More {
+		page = l.After(page.Cursor)
+		_ = json.NewEncoder(w).Encode(page.List) // plain fields, to memory
 	}
 	_ = w.Close()
-	return part.Cursor, os.WriteFile(path, b.Bytes(), 0o600)
+	return page.Cursor, os.WriteFile(path, b.Bytes(), 0o600)
 }
 
 func readSeries(path string, l *status.SeriesStore) error {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // watchWorkers looks at the bots' workers until ctx ends, so that the status knows when they served and crashed.

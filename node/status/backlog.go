@@ -5,7 +5,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/plural"
+	"github.com/botnode/botnode/internal/base/plural"
 )
 
 // Backlog describes what waits for a bot's handlers. Only the shards' owners know whether reading is paused, so that is

@@ -5,7 +5,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/backupfile"
+	"github.com/botnode/botnode/internal/storage/backupfile"
 )
 
 // Backups returns the times of the newest backups. The nodes' reports are for the rules under which the state has none.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/plural"
+	"github.com/botnode/botnode/internal/base/plural"
 )
 
 // contested reports shards of a bot that lose their sessions right after each RESUME, and names the likely cause.

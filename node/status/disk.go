@@ -7,7 +7,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/disk"
+	"github.com/botnode/botnode/internal/storage/disk"
 )
 
 const (

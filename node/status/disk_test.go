@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/internal/disk"
+	"github.com/botnode/botnode/internal/storage/disk"
 )
 
 // TestDiskIsLow long before it is full, and not all the time on a small one.

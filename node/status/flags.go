@@ -10,7 +10,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/redact"
+	"github.com/botnode/botnode/internal/diagnostics/redact"
 )
 
 // This file shows the settings that a bot has from the nodes' flags unless its configuration has them, and finds the

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/disk"
+	"github.com/botnode/botnode/internal/storage/disk"
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/shard"
 )

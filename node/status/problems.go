@@ -12,8 +12,8 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/plural"
+	"github.com/botnode/botnode/internal/base/plural"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/shard/protocol"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/plural"
+	"github.com/botnode/botnode/internal/base/plural"
 )
 
 // Quorum counts how many voters are needed, and how many can vote.

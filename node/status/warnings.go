@@ -9,8 +9,8 @@ import (
 	"go.uber.org/zap/zapcore"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/errpattern"
-	"github.com/botnode/botnode/internal/logthrottle"
+	"github.com/botnode/botnode/internal/diagnostics/errpattern"
+	"github.com/botnode/botnode/internal/diagnostics/logthrottle"
 )
 
 // maxText bounds each text field of a warning.

@@ -14,7 +14,7 @@ import (
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/author/interactions"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/story"
 )
 
 // Discord's error codes, from topics/opcodes-and-status-codes.mdx.

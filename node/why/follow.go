@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/story"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/story"
 )
 
 // A timer that sets itself again is followed in the order of its firings, and not for ever.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/story"
 )
 
 func (f *facts) userWasNotified() bool {

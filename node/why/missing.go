@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/story"
 )
 
 // lossWords says why a node has lost records.

@@ -11,8 +11,8 @@ import (
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/author/interactions"
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/story"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 const (

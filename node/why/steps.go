@@ -9,8 +9,8 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/plural"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/base/plural"
+	"github.com/botnode/botnode/internal/diagnostics/story"
 )
 
 // story writes an event's story.

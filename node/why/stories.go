@@ -6,7 +6,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/story"
 	"github.com/botnode/botnode/node/peers"
 	"github.com/botnode/botnode/replica"
 )

@@ -7,7 +7,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/story"
 )
 
 // The marks that verdicts look for in the text of an error. A stored dead letter, and the record of a last attempt,

@@ -9,8 +9,8 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/origin"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/story"
+	"github.com/botnode/botnode/internal/events/origin"
 )
 
 // verdict says how an event's story ends. The first rule that applies decides.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/authlimit"
+	"github.com/botnode/botnode/internal/network/authlimit"
 	"github.com/botnode/botnode/proxy/clients"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/authlimit"
+	"github.com/botnode/botnode/internal/network/authlimit"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/rest"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // Limits of bodies.

@@ -9,7 +9,7 @@ import (
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/authlimit"
+	"github.com/botnode/botnode/internal/network/authlimit"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/proxy/clients"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // The leader takes a lock from a process that is silent, no sooner than it may
@@ -90,8 +90,8 @@ func TestLeaderFailsASilentNodesMigrationOnlyIfItHasBegun(t *testing.T) {
 		worker := fsm.ConsumerRef{Bot: testBot, Consumer: fsm.WorkerConsumer}
 		deploy := fsm.WriteFiles{Bot: testBot, To: fsm.ToRelease, ID: 7, Migrate: "migrate"}
 		code := fileset.Set{}.With(fileset.Changes{"bot.js": {Path: "bot.js"}})
-		for part := range deploy.Parts(fileset.Set{}, code) {
-			b.apply(part)
+		for write := range deploy.Commands(fileset.Set{}, code) {
+			b.apply(write)
 		}
 		for i, node := range b.nodes {
 			id := uint64(i + 1)

@@ -5,7 +5,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/events/deferral"
 )
 
 // The owner of a shard keeps the events that it has read from Discord in o.buf, until they are committed. It proposes

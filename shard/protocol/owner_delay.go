@@ -6,7 +6,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/urgency"
+	"github.com/botnode/botnode/internal/events/urgency"
 )
 
 // An entry of the log costs far more than an event in it, so events wait for each other and are proposed in batches.

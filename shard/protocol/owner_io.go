@@ -5,7 +5,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/urgency"
+	"github.com/botnode/botnode/internal/events/urgency"
 )
 
 // Input is something that happened, passed to Owner.Step.

@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/botnode/botnode/internal/rendezvous"
+	"github.com/botnode/botnode/internal/base/rendezvous"
 )
 
 // Target is a node that may get shards.

@@ -7,7 +7,7 @@ import (
 	"fmt"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/freeport"
+	"github.com/botnode/botnode/internal/network/freeport"
 	"github.com/botnode/botnode/internal/testkit/netlab"
 )
 

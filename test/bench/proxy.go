@@ -19,7 +19,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/freeport"
+	"github.com/botnode/botnode/internal/network/freeport"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"os"
 	"time"
 
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 

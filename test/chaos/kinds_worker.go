@@ -13,9 +13,9 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/internal/filetar"
 	"github.com/botnode/botnode/internal/testkit/wait"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/filetar"
 )
 
 // deployFirst makes the tokens for deploys, and waits until the first release serves.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/network/memnet"
 )
 
 const (

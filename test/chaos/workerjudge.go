@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/internal/filetar"
 	"github.com/botnode/botnode/internal/testkit/wait"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/filetar"
 )
 
 // settled returns nil once the worker runs the current release, that release works, and no event is left for it.

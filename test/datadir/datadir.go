@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/botnode/botnode/consensus/store"
-	"github.com/botnode/botnode/internal/datakey"
+	"github.com/botnode/botnode/internal/storage/datakey"
 )
 
 // Raw returns the bytes of all files below dir, without the zeros that end a preallocated one.

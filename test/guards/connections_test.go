@@ -5,28 +5,28 @@ func connectionGuards() []guard {
 	return []guard{
 		{
 			name: "connections/probes", protects: "A dropped connection that only waits fails within seconds.",
-			file: "internal/outbound/dial.go",
+			file: "internal/network/outbound/dial.go",
 			cut:  "Enable: true,",
 			with: "Enable: false,",
 			test: "TestDroppedConnectionFailsAndIsReplaced/HTTP1",
 		},
 		{
 			name: "connections/unacknowledged", protects: "So does one that has data to send, and gets no probes.",
-			file: "internal/outbound/dial.go",
+			file: "internal/network/outbound/dial.go",
 			cut:  "return limitRetransmission(tcp), nil",
 			with: "return tcp, nil",
 			test: "TestOnTheKernelsTCP/dropped_before_a_request_in_HTTP1",
 		},
 		{
 			name: "connections/pings", protects: "So does one in HTTP/2 whose probes a proxy answers.",
-			file: "internal/outbound/transport.go",
+			file: "internal/network/outbound/transport.go",
 			cut:  "SendPingTimeout: pingAfter,",
 			with: "",
 			test: "TestDroppedConnectionFailsAndIsReplaced/HTTP2_behind_a_proxy",
 		},
 		{
 			name: "connections/uploads", protects: "No ping waits behind an upload, which it would cut off.",
-			file: "internal/outbound/transport.go",
+			file: "internal/network/outbound/transport.go",
 			cut:  "connections = t.uploads",
 			with: "connections = t.small",
 			test: "TestSlowRequestsAreNotCutOff",

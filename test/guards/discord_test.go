@@ -62,14 +62,14 @@ func discordGuards() []guard {
 		},
 		{
 			name: "deferral/round-trip", protects: "A deferral arrives in time although Discord is far.",
-			file: "internal/deferral/distance.go",
+			file: "internal/events/deferral/distance.go",
 			cut:  "AnswerWindow-margin-d.RoundTrip",
 			with: "AnswerWindow-margin",
 			pkg:  "proxy", test: "TestDeferralArrivesInTimeFromAfar",
 		},
 		{
 			name: "deferral/age", protects: "A deferral arrives in time although its event came late.",
-			file: "internal/deferral/distance.go",
+			file: "internal/events/deferral/distance.go",
 			cut:  "return min(limit, inTime) - ageWhenRead",
 			with: "return min(limit, inTime) - 0*ageWhenRead",
 			pkg:  "test/scenario/author", test: "TestHandlerIsDeferredInTimeFromAfar",

@@ -112,7 +112,7 @@ func storeGuards() []guard {
 		},
 		{
 			name: "store/checksum", protects: "A damaged file of the term and the vote isn't believed.",
-			file: "internal/durable/checked.go",
+			file: "internal/storage/durable/checked.go",
 			cut:  "if string(rest) != sum(payload)+\"\\n\" {",
 			with: "if len(rest) != len(sum(payload)+\"\\n\") {",
 			test: "TestChecked", cheap: true,
@@ -195,7 +195,7 @@ func restoreGuards() []guard {
 		},
 		{
 			name: "restore/backup", protects: "No part of a damaged backup is read as if it were whole.",
-			file: "internal/backupfile/reader.go",
+			file: "internal/storage/backupfile/reader.go",
 			cut:  "if order.Uint64(sum) != chunkSum(c.number, c.chunk) {",
 			with: "if order.Uint64(sum) == 0 {",
 			test: "TestChunksKeepTheirPlaces", cheap: true,

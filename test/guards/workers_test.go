@@ -306,7 +306,7 @@ func conversationGuards() []guard {
 		},
 		{
 			name: "conversations/guess", protects: "A deferral is private in doubt.",
-			file: "internal/deferral/interaction.go",
+			file: "internal/events/deferral/interaction.go",
 			cut:  "h != AnsweredPublicly",
 			with: "h == AnsweredPrivately",
 		},

@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/internal/metrics"
+	"github.com/botnode/botnode/internal/diagnostics/metrics"
 	"github.com/botnode/botnode/worker"
 )
 

@@ -16,7 +16,7 @@ import (
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/freeport"
+	"github.com/botnode/botnode/internal/network/freeport"
 	"github.com/botnode/botnode/internal/testkit/testcluster"
 	"github.com/botnode/botnode/internal/testkit/testproc"
 	"github.com/botnode/botnode/internal/testkit/wait"

@@ -25,7 +25,7 @@ import (
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/backupfile"
+	"github.com/botnode/botnode/internal/storage/backupfile"
 	"github.com/botnode/botnode/internal/testkit/testcluster"
 	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node/backup"

@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/internal/freeport"
+	"github.com/botnode/botnode/internal/network/freeport"
 	"github.com/botnode/botnode/internal/testkit/testcluster"
 	"github.com/botnode/botnode/internal/testkit/testproc"
 	"github.com/botnode/botnode/internal/testkit/wait"

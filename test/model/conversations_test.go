@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/events/deferral"
 )
 
 // TestConversations makes histories of a worker that hands its jobs over, lingers, and has its interactions deferred.

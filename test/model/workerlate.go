@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/worker/protocol"
 )
 

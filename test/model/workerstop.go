@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/events/deferral"
 )
 
 // This file has operators stop and resume the worker, and checks the invariants W16 and W17 of docs/design/model.md.

@@ -16,11 +16,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/ssh"
+	"github.com/botnode/botnode/internal/hosts/ssh"
+	"github.com/botnode/botnode/internal/hosts/tunnel"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/testkit/sshlab"
 	"github.com/botnode/botnode/internal/testkit/wait"
-	"github.com/botnode/botnode/internal/tunnel"
 )
 
 // loginLab is a lab whose laptop's ssh this process runs. What package ssh knows of a host outlasts a test, so each

@@ -11,8 +11,8 @@ import (
 	"testing"
 	"testing/iotest"
 
-	"github.com/botnode/botnode/internal/errs"
-	"github.com/botnode/botnode/internal/ssh"
+	"github.com/botnode/botnode/internal/hosts/ssh"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/testkit/sshlab"
 	"github.com/botnode/botnode/internal/testkit/testproc"
 )

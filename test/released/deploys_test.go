@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // holdsFiles compares the replicated files with those that the released program's worker had on its disk.

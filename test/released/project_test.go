@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/botnode/botnode/internal/project"
+	"github.com/botnode/botnode/internal/hosts/project"
 )
 
 // TestReleasedProjectOpens: the project file and the private folder of a release's `botnode setup` are read whole.

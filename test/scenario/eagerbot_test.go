@@ -9,7 +9,7 @@ import (
 	"github.com/disgoorg/disgo/discord"
 
 	"github.com/botnode/botnode"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/testkit/testbot"
 )
 

@@ -18,7 +18,7 @@ import (
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/testkit/testbot"
 	"github.com/botnode/botnode/shard"
 )

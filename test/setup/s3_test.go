@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/botnode/botnode/internal/backupfile"
+	"github.com/botnode/botnode/internal/storage/backupfile"
 	"github.com/botnode/botnode/internal/testkit/fakes3"
 )
 

@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/testkit/wait"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // stateFlags name a folder, a single file and the secrets. The bot replaces whatever it writes by renaming.

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/events/deferral"
 )
 
 // visible is what a user sees of a message or a form.

@@ -15,8 +15,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/testkit/memlog"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 	"github.com/botnode/botnode/worker"
 	"github.com/botnode/botnode/worker/link"
 )

@@ -11,9 +11,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/durable"
-	"github.com/botnode/botnode/internal/filekind"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/storage/durable"
+	"github.com/botnode/botnode/internal/workerfiles/filekind"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // This file finds the bot's files where nothing has recorded them: in the home, when the bot leaves it for a release,

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // This file is about the links that stand in the home for moved files, and about what the owner may do to them.

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/botnode/botnode/internal/durable"
-	"github.com/botnode/botnode/internal/filekind"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/storage/durable"
+	"github.com/botnode/botnode/internal/workerfiles/filekind"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 	"github.com/botnode/botnode/worker/files"
 )
 

@@ -18,7 +18,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 	"github.com/botnode/botnode/worker"
 	"github.com/botnode/botnode/worker/files"
 	"github.com/botnode/botnode/worker/link"

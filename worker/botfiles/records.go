@@ -10,9 +10,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/botnode/botnode/internal/durable"
-	"github.com/botnode/botnode/internal/filekind"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/storage/durable"
+	"github.com/botnode/botnode/internal/workerfiles/filekind"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // The records that this package keeps on the disk.

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/botnode/botnode/internal/filekind"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/filekind"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // maxListed bounds how many files Written returns.

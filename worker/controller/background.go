@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/story"
 	"github.com/botnode/botnode/worker/link"
 )
 

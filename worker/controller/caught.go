@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/story"
 	"github.com/botnode/botnode/shard"
 )
 

@@ -9,7 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/bundle"
+	"github.com/botnode/botnode/internal/diagnostics/bundle"
 	"github.com/botnode/botnode/worker/link"
 	"github.com/botnode/botnode/worker/protocol"
 )

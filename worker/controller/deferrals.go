@@ -7,8 +7,8 @@ import (
 
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/deferral"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/story"
+	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/shard"
 	"github.com/botnode/botnode/worker/protocol"
 )

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/botnode/botnode/internal/errpattern"
+	"github.com/botnode/botnode/internal/diagnostics/errpattern"
 	"github.com/botnode/botnode/proxy/clients"
 	"github.com/botnode/botnode/worker/link"
 	"github.com/botnode/botnode/worker/protocol"

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/botlog"
-	"github.com/botnode/botnode/internal/plural"
+	"github.com/botnode/botnode/internal/base/plural"
+	"github.com/botnode/botnode/internal/diagnostics/botlog"
 	"github.com/botnode/botnode/worker/link"
 )
 

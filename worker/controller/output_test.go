@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/redact"
+	"github.com/botnode/botnode/internal/diagnostics/redact"
 	"github.com/botnode/botnode/worker/link"
 )
 

@@ -10,9 +10,9 @@ import (
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errpattern"
-	"github.com/botnode/botnode/internal/origin"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/errpattern"
+	"github.com/botnode/botnode/internal/diagnostics/story"
+	"github.com/botnode/botnode/internal/events/origin"
 	"github.com/botnode/botnode/shard"
 	"github.com/botnode/botnode/worker/protocol"
 )

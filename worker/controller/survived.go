@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/internal/errpattern"
-	"github.com/botnode/botnode/internal/stack"
+	"github.com/botnode/botnode/internal/diagnostics/errpattern"
+	"github.com/botnode/botnode/internal/diagnostics/stack"
 	"github.com/botnode/botnode/worker/link"
 )
 

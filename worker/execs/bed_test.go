@@ -18,11 +18,11 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/botlog"
-	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/diagnostics/botlog"
 	"github.com/botnode/botnode/internal/testkit/memlog"
 	"github.com/botnode/botnode/internal/testkit/wait"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 	"github.com/botnode/botnode/worker/execs"
 )
 
@@ -126,8 +126,8 @@ func (b *bed) deploy(migrate string) (number, id uint64) {
 	b.withBot(func(state *fsm.Bot) { base, cmd.Rev = state.Base(fsm.ToRelease) })
 	cmd.ID = 100 + cmd.Rev
 	code := &fileset.File{Path: "bot.js", Contents: fileset.Of(fmt.Append(nil, cmd.ID))}
-	for part := range cmd.Parts(base, fileset.Set{}.With(fileset.Changes{code.Path: code})) {
-		number = b.must(part).Version
+	for write := range cmd.Commands(base, fileset.Set{}.With(fileset.Changes{code.Path: code})) {
+		number = b.must(write).Version
 	}
 	done := fsm.Install{State: fsm.InstallDone, Seq: cmd.ID}
 	b.must(&fsm.ReportInstall{Bot: bot, Node: b.Self(), Release: number, ID: cmd.ID, Install: done})

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/errs"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // callTimeout bounds a request about a running exec. The exec's node answers within pollWait.

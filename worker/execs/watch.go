@@ -8,7 +8,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // The cluster gives up an exec whose node is out of contact, and starts the worker elsewhere. The exec may write to a

@@ -18,7 +18,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 	"github.com/botnode/botnode/worker"
 	"github.com/botnode/botnode/worker/link"
 )
@@ -114,8 +114,8 @@ func (c *cluster) endCopies() {
 
 func (c *cluster) put(file *fileset.File) {
 	cmd := fsm.WriteFiles{Bot: "b", To: fsm.ToPut, Rev: c.files().PutRev, ID: randomID()}
-	for part := range cmd.Parts(fileset.Set{}, fileset.Set{}.With(fileset.Changes{file.Path: file})) {
-		c.must(part)
+	for write := range cmd.Commands(fileset.Set{}, fileset.Set{}.With(fileset.Changes{file.Path: file})) {
+		c.must(write)
 	}
 }
 

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/testkit/wait"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // eachCut has Python repeat a statement without a break, with i counting from 1. It calls verify after each of some

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 const (
@@ -105,8 +105,8 @@ func (c *claim) write(ctx context.Context, next fileset.Set) (err error) {
 	}
 	var rev uint64
 	cmd := fsm.WriteFiles{Bot: c.o.Bot, To: fsm.ToFiles, Rev: f.Rev, ID: randomID(), Claim: c.id, Paths: paths}
-	for part := range cmd.Parts(f.Set, next) {
-		if rev, err = c.propose(ctx, part); err != nil {
+	for write := range cmd.Commands(f.Set, next) {
+		if rev, err = c.propose(ctx, write); err != nil {
 			return err
 		}
 	}

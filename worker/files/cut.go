@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 const (

@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"github.com/botnode/botnode/internal/durable"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/storage/durable"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // The helpers in this file take two kinds of names. A location, usually called at, is an absolute path on this machine.

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // folder replicates the worker's files for as long as the worker runs on this node: from the start of one copy (a run

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/botnode/botnode/internal/disk"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/storage/disk"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // The functions in this file recognise SQLite's files and JSON. They tell whether a file that was read while the bot

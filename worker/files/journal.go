@@ -6,7 +6,7 @@ import (
 	"maps"
 	"os"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // Before SQLite changes a page of a database, it saves the old page in a rollback journal. So the journal tells which

@@ -7,8 +7,8 @@ import (
 	"path/filepath"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/durable"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/storage/durable"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 	"github.com/botnode/botnode/worker"
 )
 

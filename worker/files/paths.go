@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 	"github.com/botnode/botnode/worker"
 )
 

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 func (c *cluster) changePaths(paths ...string) {

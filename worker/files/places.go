@@ -6,7 +6,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // The paths of --files, called roots, are kept in the node's working directory, its home. A deployed program runs

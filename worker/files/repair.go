@@ -5,8 +5,8 @@ import (
 	"errors"
 	"os"
 
-	"github.com/botnode/botnode/internal/durable"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/storage/durable"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // A program that ends in the middle of saving a file leaves that file half written, and may then fail to start. So the

@@ -5,7 +5,7 @@ import (
 	"os"
 	"slices"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // minTracked is the size of a database, in bytes, from which its journals are followed to learn which parts of it

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // Many programs save a file by emptying it and writing it again. A cut, which is a consistent reading of the worker's

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // root is one path of --files: a file or a folder that is replicated.

@@ -9,7 +9,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // This file keeps a transaction of SQLite that writes several databases atomic when its files move to another node.

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 const (

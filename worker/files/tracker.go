@@ -5,7 +5,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // A cut is a consistent reading of the worker's files, and the watcher gives it inotify's events. The watcher handles

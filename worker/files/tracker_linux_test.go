@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 

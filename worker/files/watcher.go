@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // dirty has the paths at or below which something has changed. The value is true if a writer has closed the file, or if

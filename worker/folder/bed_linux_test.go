@@ -14,9 +14,9 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/fileset"
 	"github.com/botnode/botnode/internal/testkit/memlog"
 	"github.com/botnode/botnode/internal/testkit/wait"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 	"github.com/botnode/botnode/worker"
 	"github.com/botnode/botnode/worker/files"
 	"github.com/botnode/botnode/worker/link"
@@ -146,8 +146,8 @@ func (b *bed) send(words string, cmd fsm.WriteFiles) (got fsm.Install) {
 	var base fileset.Set
 	b.view(func(bot *fsm.Bot) { base, cmd.Rev = bot.Base(fsm.ToRelease) })
 	var number uint64
-	for part := range cmd.Parts(base, fileset.Set{}.With(changes)) {
-		number = b.cluster.Must(b, part).Version
+	for write := range cmd.Commands(base, fileset.Set{}.With(changes)) {
+		number = b.cluster.Must(b, write).Version
 	}
 	wait.Until(b, "the install has a result", func() bool {
 		b.view(func(bot *fsm.Bot) {

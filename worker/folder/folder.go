@@ -18,7 +18,7 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/worker"
 	"github.com/botnode/botnode/worker/botfiles"
 	"github.com/botnode/botnode/worker/files"

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/internal/pack"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/pack"
 	"github.com/botnode/botnode/worker/releases"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/internal/author/crontab"
-	"github.com/botnode/botnode/internal/userinput"
+	"github.com/botnode/botnode/internal/input/userinput"
 )
 
 // The keys of a bot's configuration that restart its worker.

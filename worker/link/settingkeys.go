@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/internal/userinput"
+	"github.com/botnode/botnode/internal/input/userinput"
 )
 
 // SettingKey is a field of Settings that belongs to the bot. A supervisor has it from a flag, and a key of the bot's

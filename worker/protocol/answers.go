@@ -2,8 +2,8 @@ package protocol
 
 import (
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/deferral"
-	"github.com/botnode/botnode/internal/origin"
+	"github.com/botnode/botnode/internal/events/deferral"
+	"github.com/botnode/botnode/internal/events/origin"
 )
 
 // This file follows a program's work on an interaction: the run of its listeners, and its first answer. Discord takes

@@ -4,7 +4,7 @@ import (
 	"sort"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/origin"
+	"github.com/botnode/botnode/internal/events/origin"
 )
 
 // sendAutocompletionsAhead gives the copy the autocompletions that wait behind a backlog. They can't be deferred, and

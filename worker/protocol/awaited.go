@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/events/deferral"
 )
 
 // A copy tells the cluster, with the reports of its progress, which users still wait for its answers. When the copy

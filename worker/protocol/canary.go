@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errpattern"
+	"github.com/botnode/botnode/internal/diagnostics/errpattern"
 )
 
 // The first part that runs a new release is the canary. Its release fails if several users meet an error, or get no

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/deferral"
-	"github.com/botnode/botnode/internal/origin"
+	"github.com/botnode/botnode/internal/events/deferral"
+	"github.com/botnode/botnode/internal/events/origin"
 )
 
 // A canary's release fails if it answers a slash command for nobody, while the old release does answer it. The canary's

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/deferral"
-	"github.com/botnode/botnode/internal/origin"
+	"github.com/botnode/botnode/internal/events/deferral"
+	"github.com/botnode/botnode/internal/events/origin"
 )
 
 // If a program doesn't answer an interaction in time, a node defers it: it tells Discord that the answer will come

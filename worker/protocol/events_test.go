@@ -6,7 +6,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/origin"
+	"github.com/botnode/botnode/internal/events/origin"
 	"github.com/botnode/botnode/worker/link"
 )
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -245,8 +245,8 @@ func TestPutOfFilesEndsTheBackoff(t *testing.T) {
 	r.run(time.Second)
 	before := len(r.started)
 	set := fileset.Set{}.With(fileset.Changes{"a": {Path: "a"}})
-	for part := range (&fsm.WriteFiles{Bot: rigWorker.Bot, To: fsm.ToPut, ID: 1}).Parts(fileset.Set{}, set) {
-		r.apply(part)
+	for write := range (&fsm.WriteFiles{Bot: rigWorker.Bot, To: fsm.ToPut, ID: 1}).Commands(fileset.Set{}, set) {
+		r.apply(write)
 	}
 	r.run(0)
 	offered := false

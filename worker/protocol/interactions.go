@@ -6,7 +6,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/deferral"
+	"github.com/botnode/botnode/internal/events/deferral"
 )
 
 // Each host keeps a list of the recent interactions of its bots, read from the journal. It needs that list to defer an

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/deferral"
-	"github.com/botnode/botnode/internal/origin"
+	"github.com/botnode/botnode/internal/events/deferral"
+	"github.com/botnode/botnode/internal/events/origin"
 )
 
 // A click on a button has to reach the copy that wrote the button, because only that copy has the button's collector,

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/deferral"
-	"github.com/botnode/botnode/internal/origin"
+	"github.com/botnode/botnode/internal/events/deferral"
+	"github.com/botnode/botnode/internal/events/origin"
 )
 
 // A notice tells the user of an interaction that the worker won't answer it. It is due when the interaction's record

@@ -5,15 +5,15 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 	"github.com/botnode/botnode/worker/link"
 )
 
 // deploy makes a release the current one.
 func (r *rig) deploy(number uint64) {
 	head := fsm.WriteFiles{Bot: "default", To: fsm.ToRelease, Rev: number - 1, ID: number}
-	for part := range head.Parts(fileset.Set{}, fileset.Set{}) {
-		r.apply(part)
+	for write := range head.Commands(fileset.Set{}, fileset.Set{}) {
+		r.apply(write)
 	}
 	done := fsm.Install{State: fsm.InstallDone, Seq: number}
 	r.apply(&fsm.ReportInstall{Bot: "default", Node: r.Self, Release: number, ID: number, Install: done})

@@ -2,7 +2,7 @@ package protocol
 
 import (
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/plural"
+	"github.com/botnode/botnode/internal/base/plural"
 )
 
 // This file says what a worker's events wait for. The answers complete the status's sentence "events wait for ...".

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/errpattern"
+	"github.com/botnode/botnode/internal/diagnostics/errpattern"
 	"github.com/botnode/botnode/worker/link"
 )
 

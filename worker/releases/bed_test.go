@@ -18,10 +18,10 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/disk"
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/storage/disk"
 	"github.com/botnode/botnode/internal/testkit/memlog"
 	"github.com/botnode/botnode/internal/testkit/wait"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 	"github.com/botnode/botnode/worker"
 	"github.com/botnode/botnode/worker/link"
 )
@@ -158,8 +158,8 @@ func (b *bed) send(fs files, info fsm.ReleaseInfo) (number uint64) {
 	cmd := fsm.WriteFiles{Bot: "b", To: fsm.ToRelease, ID: rand.Uint64(), Release: info}
 	var base fileset.Set
 	b.in.withBot(func(bot *fsm.Bot) { base, cmd.Rev = bot.Base(fsm.ToRelease) })
-	for part := range cmd.Parts(base, fs.set()) {
-		number = b.node.Must(b, part).Version
+	for write := range cmd.Commands(base, fs.set()) {
+		number = b.node.Must(b, write).Version
 	}
 	return number
 }

@@ -13,7 +13,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/plural"
+	"github.com/botnode/botnode/internal/base/plural"
 	"github.com/botnode/botnode/worker"
 	"github.com/botnode/botnode/worker/botfiles"
 )

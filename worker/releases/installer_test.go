@@ -36,8 +36,8 @@ func TestALinkToOutsideIsRefused(t *testing.T) {
 	b := newBed(t)
 	set := files{"a": "->.", "b": "->a/.."}.set()
 	cmd := fsm.WriteFiles{Bot: "b", To: fsm.ToRelease, ID: 1}
-	for part := range cmd.Parts(files{}.set(), set) {
-		res, _ := b.node.Apply(t.Context(), func(*fsm.State) fsm.Command { return part })
+	for write := range cmd.Commands(files{}.set(), set) {
+		res, _ := b.node.Apply(t.Context(), func(*fsm.State) fsm.Command { return write })
 		if !strings.Contains(res.Msg, "outside") {
 			t.Errorf("%+v", res)
 		}

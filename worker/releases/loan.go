@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // loan is the copies of the bot's files that lie in a release's folder while its install and its build run. They are

@@ -21,8 +21,8 @@ func (b *bed) commit(fs files, paths ...string) {
 	b.in.withBot(readRev)
 	b.node.Must(b, &fsm.ClaimFiles{Bot: "b", Node: b.node.Self(), Rev: cut.Rev, Claim: cut.Claim})
 	b.in.withBot(readRev)
-	for part := range cut.Parts(files{}.set(), fs.set()) {
-		b.node.Must(b, part)
+	for write := range cut.Commands(files{}.set(), fs.set()) {
+		b.node.Must(b, write)
 	}
 }
 

@@ -12,9 +12,9 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/internal/filekind"
-	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/workerfiles/filekind"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 	"github.com/botnode/botnode/worker"
 )
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/internal/textfile"
+	"github.com/botnode/botnode/internal/input/textfile"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // project is all that a plan is made from.

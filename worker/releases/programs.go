@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // Programs returns the runtimes and package managers that a node needs to install a release. command is the worker's

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 func TestInstallCommandsMakeTheEnvironmentThatTheCommandNames(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 	"sync"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/envfile"
-	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/internal/redact"
+	"github.com/botnode/botnode/internal/diagnostics/redact"
+	"github.com/botnode/botnode/internal/input/envfile"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // secretWords are the parts of a name which suggest that its value is a secret.

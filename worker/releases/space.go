@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 const (

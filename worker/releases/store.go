@@ -18,8 +18,8 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/disk"
-	"github.com/botnode/botnode/internal/durable"
+	"github.com/botnode/botnode/internal/storage/disk"
+	"github.com/botnode/botnode/internal/storage/durable"
 	"github.com/botnode/botnode/worker"
 	"github.com/botnode/botnode/worker/botfiles"
 )

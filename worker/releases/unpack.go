@@ -9,7 +9,7 @@ import (
 	"os"
 	"path"
 
-	"github.com/botnode/botnode/internal/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // unpack writes a release's files into an empty folder. It leaves out the replicated paths, because the cluster has

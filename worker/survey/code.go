@@ -11,7 +11,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
-	"github.com/botnode/botnode/internal/filekind"
+	"github.com/botnode/botnode/internal/workerfiles/filekind"
 )
 
 // maxCode bounds the code that is hashed, in bytes.

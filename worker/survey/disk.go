@@ -6,7 +6,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/disk"
+	"github.com/botnode/botnode/internal/storage/disk"
 )
 
 // isFull reports whether a disk counts as full. One that was full needs twice the room to count as free again, so that

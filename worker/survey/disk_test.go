@@ -3,7 +3,7 @@ package survey
 import (
 	"testing"
 
-	"github.com/botnode/botnode/internal/disk"
+	"github.com/botnode/botnode/internal/storage/disk"
 )
 
 func TestWhenADiskCountsAsFull(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/botnode/botnode/internal/filekind"
-	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/internal/pack"
+	"github.com/botnode/botnode/internal/workerfiles/filekind"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/pack"
 )
 
 // maxEntries bounds how many files and folders are read in one look at the bot's folder.

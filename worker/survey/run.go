@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/botnode/botnode/internal/proctable"
+	"github.com/botnode/botnode/internal/system/proctable"
 	"github.com/botnode/botnode/worker"
 )
 

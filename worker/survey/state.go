@@ -13,10 +13,10 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/durable"
-	"github.com/botnode/botnode/internal/filekind"
-	"github.com/botnode/botnode/internal/fileset"
-	"github.com/botnode/botnode/internal/pack"
+	"github.com/botnode/botnode/internal/storage/durable"
+	"github.com/botnode/botnode/internal/workerfiles/filekind"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/pack"
 )
 
 const (

@@ -203,7 +203,7 @@ func (t Text) Append(out []byte) []byte {
 
 // fill appends the text that has this shape and these values. The values must fit the shape.
 func (s *shape) fill(out []byte, values string) []byte {
-	for _, p := range s.parts {
+	for _, p := range s.segments {
 		out = append(out, p.text...)
 		var n uint64
 		switch p.value {

@@ -17,18 +17,18 @@ type shape struct {
 	// name is the shape's encoded form, which snapshots contain. It consists of the literal (the text without its
 	// values), then three bytes for each value (two for its offset and one for its kind), then the length of that list
 	// in two bytes.
-	name  string
-	parts []part
+	name     string
+	segments []segment
 }
 
-// part is a literal piece of a shape, and the kind of the value that follows it (0 in the last part).
-type part struct {
+// segment is a literal piece of a shape, and the kind of the value that follows it (0 in the last segment).
+type segment struct {
 	text  string
 	value byte
 }
 
 // whole is shape 0: the entire text is one value.
-var whole = shape{parts: []part{{value: other}}}
+var whole = shape{segments: []segment{{value: other}}}
 
 // shapes holds the shapes that this process has seen at least twice. list only grows, and is read without the lock.
 var shapes struct {
@@ -95,17 +95,17 @@ func parseShape(name string) (s shape, ok bool) {
 	}
 	literal := name[:end-size]
 	from := 0
-	s = shape{name: name, parts: make([]part, 0, size/3+1)}
+	s = shape{name: name, segments: make([]segment, 0, size/3+1)}
 	for offsets := name[end-size : end]; offsets != ""; offsets = offsets[3:] {
 		to := uint16At(offsets)
 		kind := offsets[2]
 		if to < from || to > len(literal) || kind < id || kind > other {
 			return s, false
 		}
-		s.parts = append(s.parts, part{literal[from:to], kind})
+		s.segments = append(s.segments, segment{literal[from:to], kind})
 		from = to
 	}
-	s.parts = append(s.parts, part{text: literal[from:]})
+	s.segments = append(s.segments, segment{text: literal[from:]})
 	return s, true
 }
 

@@ -149,7 +149,7 @@ func (d *Decoder) Decode(dst, text, record []byte) (_, _ []byte, ok bool) {
 
 // fits reports whether values has exactly the values of this shape.
 func (s *shape) fits(values string) bool {
-	for _, p := range s.parts {
+	for _, p := range s.segments {
 		var size uint64
 		switch p.value {
 		case id:

@@ -10,7 +10,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"github.com/botnode/botnode/internal/configfile"
+	"github.com/botnode/botnode/internal/input/configfile"
 )
 
 // App is a program of pm2, in the terms of a folder that may be moved.

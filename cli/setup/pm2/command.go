@@ -13,7 +13,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
-	"github.com/botnode/botnode/internal/configfile"
+	"github.com/botnode/botnode/internal/input/configfile"
 )
 
 // This file makes a command of pm2's script, interpreter and arguments, which works in any copy of the bot's folder.

@@ -15,7 +15,7 @@ import (
 	"github.com/tidwall/gjson"
 	"github.com/tidwall/pretty"
 
-	"github.com/botnode/botnode/internal/configfile"
+	"github.com/botnode/botnode/internal/input/configfile"
 )
 
 // fileNames are the names of an ecosystem file. One with .cjs is first, since it is made when the other doesn't load.

@@ -10,7 +10,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/redact"
+	"github.com/botnode/botnode/internal/diagnostics/redact"
 	"github.com/botnode/botnode/worker/link"
 )
 

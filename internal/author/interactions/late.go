@@ -7,7 +7,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	shared "github.com/botnode/botnode/internal/deferral"
+	shared "github.com/botnode/botnode/internal/events/deferral"
 )
 
 // AnswerWindow is how long Discord accepts the first answer to an interaction.

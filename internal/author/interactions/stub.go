@@ -3,7 +3,7 @@ package interactions
 import (
 	dgo "github.com/disgoorg/disgo/discord"
 
-	shared "github.com/botnode/botnode/internal/deferral"
+	shared "github.com/botnode/botnode/internal/events/deferral"
 )
 
 // Stub returns the edit that turns a deferral into a placeholder message, just before that message is deleted.

@@ -3,7 +3,7 @@ package payload
 import (
 	"strings"
 
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // maxSearchDepth bounds the depth of the search for the field that disgo can't read.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/disgoorg/disgo/gateway"
 
-	"github.com/botnode/botnode/internal/deepcopy"
+	"github.com/botnode/botnode/internal/base/deepcopy"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // Kept is how long after its event a refused letter is dropped: long enough for a weekend. A refused letter is a dead

@@ -11,7 +11,7 @@ import (
 	disgorest "github.com/disgoorg/disgo/rest"
 
 	"github.com/botnode/botnode/discord/rest"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // isCallback reports whether a request is the first answer to an interaction.

@@ -17,7 +17,7 @@ import (
 	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode/discord/rest"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // usersOnly is the allowed_mentions of a message if neither the message nor the bot sets any.

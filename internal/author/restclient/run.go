@@ -10,7 +10,7 @@ import (
 	disgorest "github.com/disgoorg/disgo/rest"
 
 	"github.com/botnode/botnode/discord/rest"
-	"github.com/botnode/botnode/internal/story"
+	"github.com/botnode/botnode/internal/diagnostics/story"
 )
 
 // RunClient sends the REST requests of one run of a handler, and records how its interaction was answered. The disgo

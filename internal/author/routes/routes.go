@@ -8,8 +8,8 @@ import (
 
 	dgo "github.com/disgoorg/disgo/discord"
 
-	"github.com/botnode/botnode/internal/jsonscan"
-	"github.com/botnode/botnode/internal/origin"
+	"github.com/botnode/botnode/internal/events/jsonscan"
+	"github.com/botnode/botnode/internal/events/origin"
 )
 
 // Table has the functions of a program's commands, components and modals, which are of type F.

@@ -9,7 +9,7 @@ import (
 	"github.com/disgoorg/snowflake/v2"
 	"github.com/goccy/go-yaml/ast"
 
-	"github.com/botnode/botnode/internal/userinput"
+	"github.com/botnode/botnode/internal/input/userinput"
 )
 
 type testSettings struct {

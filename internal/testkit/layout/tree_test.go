@@ -15,8 +15,8 @@ const testkit = "internal/testkit"
 // publicAPI is what authors import.
 var publicAPI = []string{".", "admin", "admin/api", "botnodesql", "botnodetest", "discord", "disgobot"}
 
-// nodeParts are the packages below node. Prefer a file in one of them to another package.
-var nodeParts = []string{
+// nodeComponents are the packages below node. Prefer a file in one of them to another package.
+var nodeComponents = []string{
 	"alert", "backup", "bots", "clock", "cluster", "errorlist", "forget", "intents", "keys", "lab", "logs", "peers",
 	"report", "shardops", "status", "why",
 }
@@ -24,7 +24,7 @@ var nodeParts = []string{
 // isHelper is true for the packages of internal that know nothing of nodes, shards or the replicated state.
 // worker/addon is one too: it has only a list of names, which must lie beside the add-ons.
 func isHelper(pkg string) bool {
-	others := []string{"internal/author", "internal/metrics", "internal/process", testkit}
+	others := []string{"internal/author", "internal/diagnostics/metrics", "internal/process", testkit}
 	return (under(pkg, "internal") && !inAny(pkg, others)) || pkg == "worker/addon"
 }
 
@@ -42,15 +42,33 @@ func TestPackagesSayIfTheyAreNotAPI(t *testing.T) {
 	}
 }
 
-func TestPartsOfNode(t *testing.T) {
-	var parts []string
+func TestComponentsOfNode(t *testing.T) {
+	var components []string
 	for _, pkg := range slices.Sorted(maps.Keys(byPackage(sources(t)))) {
-		if part, ok := strings.CutPrefix(pkg, "node/"); ok {
-			parts = append(parts, part)
+		if component, ok := strings.CutPrefix(pkg, "node/"); ok {
+			components = append(components, component)
 		}
 	}
-	if !slices.Equal(parts, nodeParts) {
-		t.Errorf("node has the packages %v, want %v", parts, nodeParts)
+	if !slices.Equal(components, nodeComponents) {
+		t.Errorf("node has the packages %v, want %v", components, nodeComponents)
+	}
+}
+
+// internalGroups are the folders of internal. Each but process holds the packages that serve one purpose.
+var internalGroups = []string{
+	"author", "base", "diagnostics", "events", "hosts", "input", "network", "operator", "process", "storage", "system",
+	"testkit", "workerfiles",
+}
+
+func TestInternalPackagesAreGrouped(t *testing.T) {
+	for pkg := range byPackage(sources(t)) {
+		below, isInternal := strings.CutPrefix(pkg, "internal/")
+		if !isInternal || below == "process" {
+			continue
+		}
+		if group, name, _ := strings.Cut(below, "/"); name == "" || !slices.Contains(internalGroups, group) {
+			t.Errorf("%s belongs in one of the folders %v: see docs/ARCHITECTURE.md", pkg, internalGroups)
+		}
 	}
 }
 

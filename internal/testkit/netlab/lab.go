@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/network/memnet"
 )
 
 // ErrUnavailable is returned by New if the machine can't create the network: not Linux, not root,

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/network/memnet"
 )
 
 // Link is what happens to the packets of one direction.

@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/network/memnet"
 	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/transport"
 )

@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/network/memnet"
 )
 
 // Listen listens at a free port of a host until the test ends.

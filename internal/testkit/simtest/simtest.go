@@ -3,7 +3,8 @@
 // are exact. The order of goroutines still differs from run to run.
 //
 // The clock stands still while a goroutine waits for the kernel or for a mutex. So all sockets must be those of
-// internal/memnet, and a mutex that is held across a wait blocks the test for good. Files work, and take no time.
+// internal/network/memnet, and a mutex that is held across a wait blocks the test for good. Files work, and take no
+// time.
 package simtest
 
 import (
@@ -12,7 +13,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/botnode/botnode/internal/disk"
+	"github.com/botnode/botnode/internal/storage/disk"
 )
 
 // start is when each test begins. The clock of synctest begins in 2000, before Discord's ids do.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // HasCommands names the variable that gives Tally its slash commands, if it isn't empty.

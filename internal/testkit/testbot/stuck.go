@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // Stuck has handlers that hang, as if their database were gone, until the file exists that STUCKBOT_OPEN names. Then

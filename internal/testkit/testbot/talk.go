@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode"
-	"github.com/botnode/botnode/internal/jsonscan"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // Talk does on command what handlers must not do: it panics, hangs, and ends its process. It counts pings in one key,

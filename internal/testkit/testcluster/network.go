@@ -5,7 +5,7 @@ package testcluster
 import (
 	"fmt"
 
-	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/network/memnet"
 )
 
 // Break applies a fault to the packets from some nodes to others, and returns a function that ends it.

@@ -21,8 +21,8 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/botnode/botnode/internal/freeport"
-	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/network/freeport"
+	"github.com/botnode/botnode/internal/network/memnet"
 	"github.com/botnode/botnode/internal/testkit/netlab"
 	"github.com/botnode/botnode/internal/testkit/testbot"
 	"github.com/botnode/botnode/internal/testkit/testproc"

@@ -15,7 +15,7 @@ import (
 
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/cli"
-	"github.com/botnode/botnode/internal/memnet"
+	"github.com/botnode/botnode/internal/network/memnet"
 	"github.com/botnode/botnode/internal/process"
 	"github.com/botnode/botnode/internal/testkit/testbot"
 	"github.com/botnode/botnode/internal/testkit/testproc"

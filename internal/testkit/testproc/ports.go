@@ -3,7 +3,7 @@ package testproc
 import (
 	"testing"
 
-	"github.com/botnode/botnode/internal/freeport"
+	"github.com/botnode/botnode/internal/network/freeport"
 )
 
 // FreeAddr is freeport.Addr for a test that needs an address before it listens, or listens there twice.

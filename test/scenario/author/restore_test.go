@@ -15,7 +15,7 @@ import (
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )

@@ -18,7 +18,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/botnode/botnode/internal/pause"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // path is the PATH that systemd gives a service.

@@ -1,0 +1,116 @@
+package deferral
+
+import (
+	"hash/fnv"
+	"regexp"
+
+	"github.com/tidwall/gjson"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/events/jsonscan"
+	"github.com/botnode/botnode/internal/events/origin"
+)
+
+// Interaction has those parts of an INTERACTION_CREATE that are needed to defer and to answer it.
+type Interaction struct {
+	ID, Application, User discord.Snowflake
+	Token                 string
+	// Type is Discord's number for Kind.
+	Type int64
+	Kind origin.Kind
+	// Name is a command's path, or a custom id.
+	Name string
+	// Source is the message whose component the user has used, and Parent is the interaction which that message
+	// answers. Each is 0 if there is none.
+	Source, Parent discord.Snowflake
+	// Command is a hash that is the same for all uses of one command, button or form.
+	Command uint64
+	// UserInstall means that only the user has installed the application, and the guild hasn't. OnlyPrivate means that
+	// Discord also makes each of its messages private, because the user lacks the permission Use External Apps
+	// (topics/permissions.mdx).
+	UserInstall, OnlyPrivate bool
+}
+
+const useExternalApps = 1 << 50
+
+// variable matches the words that have a digit. In a custom id or a label, those differ from use to use.
+var variable = regexp.MustCompile(`[[:alnum:]]*\d[[:alnum:]]*`)
+
+// Parse reads the payload of an INTERACTION_CREATE. The result shares no memory with it.
+func Parse(raw []byte) Interaction {
+	id := func(object []byte, name string) discord.Snowflake {
+		return discord.Snowflake(jsonscan.ID(jsonscan.Get(object, name)))
+	}
+	o := origin.Of(discord.EventInteractionCreate, raw)
+	message := jsonscan.Get(raw, "message")
+	in := Interaction{
+		ID: o.Message, Application: id(raw, "application_id"), User: o.User, Kind: o.Kind, Name: o.Name,
+		Token: jsonscan.String(jsonscan.Get(raw, "token")), Source: id(message, "id"),
+		Parent: id(jsonscan.Get(message, "interaction_metadata"), "id"),
+	}
+	in.Type, _ = jsonscan.Int(jsonscan.Get(raw, "type"))
+	owners := jsonscan.Get(raw, "authorizing_integration_owners") // "0" is the guild's install, "1" the user's
+	in.UserInstall = jsonscan.Get(owners, "1") != nil && jsonscan.Get(owners, "0") == nil
+	if permissions := jsonscan.Get(jsonscan.Get(raw, "member"), "permissions"); in.UserInstall && permissions != nil {
+		in.OnlyPrivate = jsonscan.ID(permissions)&useExternalApps == 0
+	}
+	name := in.Name
+	if in.Kind != origin.Command { // discord.py's ids are random, so only the label tells two buttons apart
+		name = variable.ReplaceAllLiteralString(name+" "+label(gjson.ParseBytes(message), name), "0")
+	}
+	h := fnv.New64a()
+	_, _ = h.Write([]byte(string(in.Kind) + " " + name)) // a hash's Write never fails
+	in.Command = h.Sum64()
+	return in
+}
+
+// label returns the text that users see on the component with a custom id. It searches parent and all components
+// inside, and returns "" if none has that id.
+func label(parent gjson.Result, customID string) string {
+	if parent.Get("custom_id").Str == customID {
+		return parent.Get("label").Str + parent.Get("emoji.name").Str + parent.Get("placeholder").Str
+	}
+	for _, child := range append(parent.Get("components").Array(), parent.Get("accessory").Array()...) {
+		if found := label(child, customID); found != "" {
+			return found
+		}
+	}
+	return ""
+}
+
+// History is the set of ways in which a bot has answered a command so far. Guess chooses a deferral by it.
+type History uint8
+
+// The members of a History.
+const (
+	AnsweredPublicly History = 1 << iota
+	AnsweredPrivately
+	// OpenedModal stands for any answer that can't follow a deferral.
+	OpenedModal
+)
+
+// Learn returns what a first answer of the type answer adds to the history of the interaction's command.
+func (in *Interaction) Learn(answer int, private bool) History {
+	switch {
+	case answer >= Modal:
+		return OpenedModal
+	case in.Source != 0, answer != Message && answer != Deferred:
+		return 0
+	case private:
+		return AnsweredPrivately
+	}
+	return AnsweredPublicly
+}
+
+// Guess returns the type and the visibility of the deferral that probably suits the bot's answer. The type is 0 if the
+// interaction must not be deferred. A public deferral shows the channel who has run which command, so a deferral is
+// private unless the command has always answered publicly.
+func (in *Interaction) Guess(h History) (answer uint8, private bool) {
+	switch {
+	case h&OpenedModal != 0, in.Kind == origin.Autocomplete, in.Kind == "":
+		return 0, false
+	case in.Source != 0:
+		return DeferredUpdate, false
+	}
+	return Deferred, h != AnsweredPublicly
+}
