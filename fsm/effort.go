@@ -7,11 +7,14 @@ import "sync/atomic"
 const (
 	effortOfByte  = 8    // for each byte of an unpacked entry
 	effortOfWrite = 4000 // for each object that is written to a cache
+	// effortOfCopiedByte is for each byte of a file that a patch copies. A patch that inserts one word near the
+	// beginning of a file has a few bytes, but shifts the whole file.
+	effortOfCopiedByte = 1
 )
 
-// effort estimates how long it would take to replay the applied entries, from their sizes and their writes to the
-// caches. Measuring with a clock would give too much. A clock would also count waits, and the time that a processor
-// which wakes for each entry needs to fill its own caches again. A replay has neither.
+// effort estimates how long it would take to replay the applied entries, from their sizes, their writes to the
+// caches and their patches of files. Measuring with a clock would give too much. A clock would also count waits, and
+// the time that a processor which wakes for each entry needs to fill its own caches again. A replay has neither.
 type effort struct {
 	total  atomic.Int64
 	writes uint64 // the caches' count after the last entry
@@ -22,7 +25,7 @@ func (e *effort) add(s *State, unpacked int) {
 	before := e.writes
 	e.writes = s.cacheWrites()
 	written := e.writes - min(before, e.writes) // the count falls when a bot is removed
-	e.total.Add(int64(unpacked)*effortOfByte + int64(written)*effortOfWrite)
+	e.total.Add(int64(unpacked)*effortOfByte + int64(written)*effortOfWrite + s.copiedBytes*effortOfCopiedByte)
 }
 
 func (s *State) cacheWrites() (sum uint64) {

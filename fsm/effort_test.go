@@ -3,6 +3,7 @@ package fsm
 import (
 	"bytes"
 	"fmt"
+	"math/rand/v2"
 	"testing"
 
 	"github.com/botnode/botnode/discord"
@@ -35,5 +36,26 @@ func TestEffortCountsBytesAndWritesOfEntriesAlone(t *testing.T) {
 	b.next = next
 	if got := send(3); got < ofBytes || got > 2*ofBytes {
 		t.Errorf("after a restore the same guild takes %d ns, want about %d for its bytes", got, ofBytes)
+	}
+}
+
+// A bot that inserts an entry into a JSON file makes a patch of a few bytes, which every node applies by copying the
+// rest of the file.
+func TestEffortCountsWhatAPatchCopies(t *testing.T) {
+	const size = 1 << 20
+	contents := make([]byte, size)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(contents)
+	b := filesBench(t)
+	write := func(text string) int64 {
+		before := b.Effort()
+		b.must(b.writes(ToFiles, filesOf("data/a.json", text))...)
+		return b.Effort() - before
+	}
+	write(string(contents))
+	if got := write(string(contents) + "appended"); got > size/4*effortOfCopiedByte {
+		t.Errorf("an append takes %d ns, although the file's blocks stay as they are", got)
+	}
+	if got := write("inserted" + string(contents)); got < size*effortOfCopiedByte || got > 2*size*effortOfCopiedByte {
+		t.Errorf("an insertion takes %d ns, want about %d", got, size*effortOfCopiedByte)
 	}
 }

@@ -168,8 +168,12 @@ func (c *WriteFiles) write(s *State, b *Bot) Result {
 		b.uploads[c.To].sender = c.Sender
 		return Result{}
 	}
+	countCopied := func(bytes int64) error {
+		s.copiedBytes += bytes
+		return nil
+	}
 	var err error
-	if u.partial, err = fileset.Apply(base, u.partial, c.Patch); err != nil {
+	if u.partial, err = fileset.ApplyWithin(base, u.partial, c.Patch, countCopied); err != nil {
 		return refused(err.Error())
 	}
 	u.patches++

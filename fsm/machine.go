@@ -72,6 +72,7 @@ func (m *Machine) Apply(index uint64, entry []byte) any {
 	}
 	m.state.changes.reset()
 	m.state.refersToEntry = false
+	m.state.copiedBytes = 0
 	agreed := m.state.agreed.Index
 	for i, c := range cmds {
 		if c.cmd != nil {

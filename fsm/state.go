@@ -254,6 +254,7 @@ type State struct {
 
 	changes       *Changes // what the entry being applied does to journals; never nil
 	refersToEntry bool     // the state refers to the bytes of the entry being applied
+	copiedBytes   int64    // how much the entry being applied has copied to patch files
 }
 
 // NewState returns the state before the first entry.

@@ -58,7 +58,6 @@ func (b *builder) endGroup() {
 	b.blocks = nil
 }
 
-// copy appends a range that c has.
 // copy appends a range of the bytes of c. Where a whole group or block keeps its alignment, it is shared with c.
 func (b *builder) copy(c Contents, from, to int64) {
 	// fits reports whether the source and the destination are both at the beginning of a unit that is copied whole.
