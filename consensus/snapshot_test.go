@@ -83,6 +83,27 @@ func TestLargeSnapshotAllowsMoreEffort(t *testing.T) {
 	})
 }
 
+// The log that trails a snapshot is small here, but it may take minutes to apply.
+func TestEmptyNodeGetsTheSnapshotInsteadOfTheWholeLog(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		c := newCluster(t, 1, nil)
+		l := c.Leader()
+		for i := range 20 {
+			c.propose(l, fmt.Sprintf("e%d x", i))
+		}
+		must(t, l.Snapshot(t.Context()))
+		if first, _ := l.logs.FirstIndex(); first != 2 {
+			t.Errorf("the leader's log begins at %d, want all but its first entry for the followers that lag", first)
+		}
+		joiner := c.Start("n2")
+		c.Add(joiner)
+		c.EnsureSame()
+		if first, _ := joiner.logs.FirstIndex(); first <= l.snapshotIndex() {
+			t.Errorf("the new node got the log from %d on, although a snapshot reaches to %d", first, l.snapshotIndex())
+		}
+	})
+}
+
 // pausing is a machine that calls a function before each capture.
 type pausing struct {
 	Machine
@@ -115,8 +136,8 @@ func TestSnapshotBehindAChangeOfMembersIsRecognized(t *testing.T) {
 	})
 }
 
-// TestLogOfANodeThatStartsOften is compacted as well: what trails a snapshot is counted in bytes, and a process knows the
-// sizes of those entries alone that came while it ran, or since the last snapshot before.
+// TestLogOfANodeThatStartsOften is compacted as well: what trails a snapshot is counted in bytes, and a process knows
+// the sizes of those entries alone that came while it ran, or since the last snapshot before.
 func TestLogOfANodeThatStartsOften(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		const segment, runs = 64 << 10, 16
