@@ -6,6 +6,7 @@ import (
 	"context"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
@@ -79,10 +80,19 @@ func encodeOverview(v api.Overview, withText bool) encodedOverview {
 	return encodedOverview{plain, compressed(plain)}
 }
 
+// gzipWriters are reused, because each has a megabyte of tables. One more every second would have a large bot's node
+// collect its garbage much more often, which costs more than the overview itself.
+var gzipWriters = sync.Pool{New: func() any {
+	w, _ := gzip.NewWriterLevel(nil, gzip.BestSpeed) // the level is valid
+	return w
+}}
+
 func compressed(b []byte) []byte {
 	var out bytes.Buffer
-	w, _ := gzip.NewWriterLevel(&out, gzip.BestSpeed) // the level is valid
-	_, _ = w.Write(b)                                 // to memory
+	w := gzipWriters.Get().(*gzip.Writer)
+	defer gzipWriters.Put(w)
+	w.Reset(&out)
+	_, _ = w.Write(b) // to memory
 	_ = w.Close()
 	return out.Bytes()
 }
