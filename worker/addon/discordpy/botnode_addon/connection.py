@@ -12,6 +12,7 @@ from asyncio.tasks import sleep  # the original, and not the replacement in time
 from functools import partial
 from typing import Any, Callable
 
+from .events import MUTE
 from .gateway import Gateway
 from .patch import find
 
@@ -32,6 +33,7 @@ class Connection:
         self._reader = find(ws, "socket._reader")
         self._dispatch = ws._dispatch
         self._frame: dict[str, Any] | None = None  # the last event's frame, if the program listens to raw frames
+        self._is_muted_message = False  # the last frame was a message that only goes into the cache
         ws._discord_parsers = self
         ws.received_message = self._receive_frame
         ws._dispatch = self._dispatch_frame
@@ -48,6 +50,7 @@ class Connection:
         return partial(self._receive, name)
 
     def _receive(self, name: str, data: Any) -> None:
+        self._is_muted_message = name == "MESSAGE_CREATE" and data.get("botnode", {}).get("mode") == MUTE
         self._gateway.receive(name, data, partial(self._parse, name, data, self._frame))
 
     def _parse(self, name: str, data: Any, frame: dict[str, Any] | None) -> None:
@@ -73,9 +76,11 @@ class Connection:
         # The library reads buffered frames without yielding to the event loop. So it is made to yield after each such
         # frame, for the event's listeners to begin before the next event changes their arguments.
         receiving = self._received_message(message)
-        return _then_yield(receiving) if getattr(self._reader, "_buffer", True) else receiving
+        return self._then_yield(receiving) if getattr(self._reader, "_buffer", True) else receiving
 
-
-async def _then_yield(receiving: Any) -> None:
-    await receiving
-    await sleep(0)
+    async def _then_yield(self, receiving: Any) -> None:
+        self._is_muted_message = False
+        await receiving
+        # A muted message has no listeners. A new process gets thousands of them, and users wait meanwhile.
+        if not self._is_muted_message:
+            await sleep(0)
