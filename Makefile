@@ -1,6 +1,7 @@
 # The repository's chores. Each is one command that can be typed as well.
 .PHONY: build demo test test-long test-race test-upgrade lint layout bench test-clients test-workers workers
-.PHONY: build-race test-browser guards chaos load soak tickets refusals fuzz
+.PHONY: build-race test-race-all test-workers-timed test-large test-browser test-browser-large
+.PHONY: guards chaos load soak tickets refusals fuzz
 .PHONY: release release-check test-packages image test-deploy test-kubernetes test-install test-live clean
 
 build:
@@ -11,7 +12,7 @@ demo: build
 
 # Compilers and tests that collect garbage less often take a tenth less of the processors'
 # time. The nodes that are run as processes collect theirs as they do in production.
-test test-long test-race build-race lint: export GOGC ?= 400
+test test-long test-race test-race-all build-race lint: export GOGC ?= 400
 
 # gotestsum ends with the tests that were skipped, and why. `make lint` vets.
 TEST = tools/tool gotestsum --format pkgname --format-hide-empty-pkg -- -vet=off -count=1
@@ -36,8 +37,11 @@ test-long:
 
 # The packages whose concurrency matters most, without those that start no goroutine and take long. The slowest
 # come first.
-RACED = ./proxy/... ./shard/... ./consensus/... ./fsm/... ./cache/... ./discord/... ./internal/... \
-	./transport/... ./membership/... ./worker/controller
+RACED = ./proxy/... ./shard/... ./consensus ./consensus/forward ./discord/gateway/... ./discord/rest/... \
+	./internal/... ./transport/... ./membership/... ./worker/controller
+# test-race-all adds those that take longer.
+test-race-all: RACED += ./node/... . ./admin/... ./worker/... ./fsm/... ./cache/... ./consensus/... ./discord/... \
+	./replica/... ./trust/...
 SERIAL = /(shard/protocol|internal/input/kvjson|internal/testkit/layout|internal/author/crontab)$$
 
 # A race's report needs no data for debuggers.
@@ -50,8 +54,8 @@ build-race:
 # One thread for each package, because Go 1.26 gives all timers of a virtual clock one context of the race detector.
 # The detector crashes when two threads fire such timers at once (https://go.dev/issue/78156). It finds a race by the
 # missing order between two accesses, and so doesn't need them to be simultaneous.
-test-race:
-	GOMAXPROCS=1 CGO_ENABLED=1 $(TEST) -short -timeout 20m -p $$(getconf _NPROCESSORS_ONLN) -parallel 2 $(RACE)
+test-race test-race-all:
+	GOMAXPROCS=1 CGO_ENABLED=1 $(TEST) -short -timeout 30m -p $$(getconf _NPROCESSORS_ONLN) -parallel 2 $(RACE)
 
 # From older versions to this one and back, node by node under load. It builds them from git's history.
 test-upgrade:
@@ -79,13 +83,31 @@ test-workers:
 	NODE_PATH=$(CURDIR)/test/clients/discordjs/node_modules go test -count=1 ./cli/demo -run 'WorkerDemo$$'
 	@echo "Not run here, since it compiles for minutes: the bots with better-sqlite3 (docs/benchmarks.md)"
 
-# The same ten times, one test after the other, with the bounds of time. Needs a quiet machine.
+# The tests that assert bounds of time, or do more, if -times is above 1. Needs a quiet machine.
+TIMED = Commands CostOfRunningOnce DeployOfOneFileIsQuick FilesOverhead Overhead RestartAfterAKill \
+	RunLeavesASilentNode SpreadBot LongAbsence SpareWithoutNodeJS BusyBotCatchesUp TimersDontDelayTheFirstAnswer \
+	FailedRequestsFareNoWorseThanWithTheLibraryAlone FilesFollowTheBot SlowStartFailsNoInteraction \
+	NoWorseWithADatabase NoWorseThanAPlainSupervisor
+test-workers-timed:
+	test/workers/run -v -parallel 1 -times 3 -timeout 120m -run "^Test($$(echo $(TIMED) | tr ' ' '|'))$$"
+
+# All of them ten times, one test after the other, with the bounds of time. Needs a quiet machine.
 workers:
 	test/workers/run -v -parallel 1 -times 10 -timeout 120m
 
 # The console in Chromium, on nodes that are killed under it. Skipped where no browser is.
 test-browser:
 	cd test/browser && go test -count=1 -timeout 10m ./...
+
+# What the console costs with 100,000 guilds. Needs a quiet machine.
+test-browser-large:
+	cd test/browser && BOTNODE_LARGE=1 go test -count=1 -v -run TestLarge .
+
+# The tests that take minutes or gigabytes: a day of stories, a backlog of a million messages, and 100,000 timers.
+test-large:
+	go test ./internal/diagnostics/story -count=1 -v -run ADay -day
+	go test ./test/integration -count=1 -v -run TestBacklogHasABound -backlog
+	go test ./test/scenario/author -count=1 -v -run 'AnHour|Winner' -full
 
 # Each guard of the table in test/guards is taken out of the code: its test must fail
 # (docs/testing.md). `go test ./test/guards -run TestGuards/fencing -v` runs one area.

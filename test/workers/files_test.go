@@ -27,6 +27,7 @@ func nodePathWithSQLite() string { return "NODE_PATH=" + os.Getenv("NODE_PATH") 
 // copyThenRun keeps the files as each process finds them, in a folder with its id.
 const copyThenRun = `mkdir -p data && cp -R data "$SITE/$$" && mv "$SITE/$$" "$SITE/found-$$" && exec "$@"`
 
+// One bot and its nodes take up to a core, and more as its files grow. So in the long form the two bots take turns.
 func TestFilesFollowTheBot(t *testing.T) {
 	t.Parallel()
 	t.Run(discordJS.name, func(t *testing.T) {
@@ -36,14 +37,20 @@ func TestFilesFollowTheBot(t *testing.T) {
 		} else {
 			stores = append(stores, "delete.db", "wal.db")
 		}
-		t.Parallel()
+		parallelUnlessLong(t)
 		underEachPolicy(t, func(t *testing.T, flags []string) { filesFollow(t, discordJS, stores, flags) })
 	})
 	t.Run(discordPy.name, func(t *testing.T) {
-		t.Parallel()
+		parallelUnlessLong(t)
 		stores := []string{"in-place.json", "renamed.json", "delete.db", "wal.db"}
 		underEachPolicy(t, func(t *testing.T, flags []string) { filesFollow(t, discordPy, stores, flags) })
 	})
+}
+
+func parallelUnlessLong(t *testing.T) {
+	if !long() {
+		t.Parallel()
+	}
 }
 
 func filesFollow(t *testing.T, lib library, stores, flags []string) {
