@@ -13,9 +13,8 @@ type effect struct {
 // appliesTo reports whether the effect applies to an event.
 func (eff effect) appliesTo(c *Cache, e *event) bool { return !eff.guild || c.inGuild(e.guild) }
 
-// effects maps each type of event to its effect, as the table in docs/design/cache.md does. The map is read-only. Other
-// events don't change the cache. Adding or changing an effect needs new rules, so that all nodes switch at the same log
-// entry: see rules.go.
+// effects maps each type of event to its effect. The map is read-only. Other events don't change the cache. Adding or
+// changing an effect needs new rules, so that all nodes switch at the same log entry: see rules.go.
 var effects = map[string]effect{
 	"READY":       {apply: (*applier).ready},
 	"USER_UPDATE": {apply: (*applier).userUpdate},

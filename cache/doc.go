@@ -1,6 +1,5 @@
 // Package cache (not public API) holds the caches and stores of one bot: everything that its gateway sessions let it
-// see, as Discord's own raw JSON, kept current by the dispatch events. docs/design/cache.md lists the effect of each
-// event, and explains the design.
+// see, as Discord's own raw JSON, kept current by the dispatch events. docs/design/cache.md explains the design.
 //
 // The package is pure data. It has no clock, no logger, no randomness and no lock. Effects, eviction and iteration
 // depend on nothing but the events, so the same events in the same order give equal caches with equal digests on every

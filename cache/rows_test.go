@@ -2,7 +2,7 @@ package cache
 
 import "testing"
 
-// rows has one entry or more for each row of docs/design/cache.md: what an event
+// rows has one entry or more for each effect in apply.go: what an event
 // changes in the filled cache. Lines are paths with + new, ~ changed, - gone.
 var rows = []struct{ name, event, d, want string }{
 	{"ready", "READY", `{"user":{"id":"9","username":"new"},"guilds":[{"id":"100","unavailable":true},{"id":"101","unavailable":true}]}`,

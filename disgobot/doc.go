@@ -15,9 +15,9 @@
 //
 // # Guarantees
 //
-//   - Each event reaches the listeners at least once, on one node at a time, in its guild's order. As for any botnode
-//     handler, an event is repeated only after a node dies or loses touch with the cluster, or after a call is refused.
-//     The event counts as handled when the listeners have returned.
+//   - Each event reaches the listeners at least once, on one node at a time, in the default order of botnode's
+//     handlers. As for any such handler, an event is repeated only after a node dies or loses touch with the cluster,
+//     or after a call is refused. The event counts as handled when the listeners have returned.
 //   - Calls through event.Client().Rest, or through the event's own response methods, belong to the event. If the event
 //     is repeated, they create no second message or channel, and an interaction is answered once. A node that has lost
 //     the event to another node sends nothing. If a call was refused for that reason, the event is handled again, even

@@ -4,8 +4,8 @@
 //
 // A node has links to two kinds of peer. A supervisor starts and stops copies, and a copy is one running instance of
 // the worker, with all its processes. The add-on is botnode's code inside each of those processes: it tells the node
-// what the program does with its events. An event is named by its position in the journal. docs/design/workers.md says
-// when each message is sent.
+// what the program does with its events. An event is named by its position in the journal. docs/design/workers.md has
+// an example, and the reasons.
 package link
 
 import "strings"

@@ -1,6 +1,6 @@
 // Package tracing sends the records of package story to an OpenTelemetry collector, as spans. The spans of an event
 // form one trace, even if several nodes make them: each node derives the trace's id from the event, so the nodes
-// needn't exchange it. docs/design/tracing.md lists the spans.
+// needn't exchange it. docs/design/stories.md lists the spans.
 //
 // The package uses the official SDK, but has an exporter of its own, because the official exporter for HTTP links all
 // of gRPC into the program.

@@ -72,8 +72,8 @@ func TestHintsFitUsersOfSetup(t *testing.T) {
 func TestScriptsAndPagesFitUsersOfSetup(t *testing.T) {
 	for _, pattern := range []string{
 		"worker/addon/discordjs/*.cjs", "worker/addon/discordpy/botnode_addon/*.py", "admin/console/page/*.js",
-		"README.md", "docs/any-language.md", "docs/errors.md", "docs/large-bots.md", "docs/monitoring.md",
-		"docs/troubleshooting.md", "docs/workers.md",
+		"README.md", "docs/errors.md", "docs/large-bots.md", "docs/monitoring.md",
+		"docs/troubleshooting.md", "docs/workers.md", "docs/crashes.md", "docs/restarts.md", "docs/runtime.md",
 		"docs/setup.md", "docs/deploy.md", "docs/day-to-day.md", "docs/machines.md", "docs/files.md", "docs/project.md",
 	} {
 		paths, _ := filepath.Glob("../../../" + pattern)

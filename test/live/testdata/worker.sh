@@ -1,4 +1,4 @@
-# A bot in discord.js under the unit and its drop-in: docs/by-hand.md, "systemd and Docker".
+# A bot in discord.js under the unit and its drop-in: docs/install.md, "Run your own bot under systemd".
 . /live/checks.sh
 cd /root
 

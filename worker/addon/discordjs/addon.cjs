@@ -1,6 +1,6 @@
 // The entry point of botnode's add-on for discord.js 14. botnode has Node.js or Bun load this file before the bot's own
 // code, through NODE_OPTIONS or BUN_OPTIONS. The add-on points discord.js at the botnode node in place of Discord, and
-// tells the node when each event has been handled. docs/design/workers.md has the whole protocol.
+// tells the node when each event has been handled. worker/link/link.go has the messages.
 //
 // Every process and thread that the bot starts loads this file, even npm. So it only installs the general hooks: for
 // timers, ports, files, databases, output, and requests to Discord. The hooks for discord.js wait until the program

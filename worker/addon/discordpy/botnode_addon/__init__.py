@@ -1,7 +1,7 @@
 """botnode's add-on for discord.py 2 and its forks.
 
 The add-on points the library at the botnode node in place of Discord, and tells the node when each event has been
-handled. docs/design/workers.md has the whole protocol.
+handled. worker/link/link.go has the messages.
 
 Every Python process that the bot starts loads this file. To keep those starts fast, the rest of the add-on is loaded
 only when the program imports asyncio, a Discord library or an HTTP client.
