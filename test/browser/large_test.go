@@ -24,7 +24,7 @@ const parts = `performance.getEntriesByType('resource').map((e) => '\\n' + [e.na
 // TestLarge: the page of a large bot is there at once, and costs next to nothing.
 func TestLarge(t *testing.T) {
 	if os.Getenv("BOTNODE_LARGE") == "" {
-		t.Skip("100,000 guilds take a minute and 2 GiB: set BOTNODE_LARGE=1")
+		t.Skip("100,000 guilds take a minute and 2 GiB: `make test-browser-large` runs it")
 	}
 	b := open(t)
 	c := newCluster(t, sim.Options{

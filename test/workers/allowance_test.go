@@ -16,7 +16,7 @@ const maxLatencyOfRunningOnce = 3 * time.Millisecond
 // none in the other, where each batch needs a further commit.
 func TestCostOfRunningOnce(t *testing.T) {
 	if !long() {
-		t.Skip("long form: it measures, on a quiet machine; `make workers` runs it")
+		t.Skip("long form: it measures, on a quiet machine; `make test-workers-timed` runs it")
 	}
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		once := newCluster(newSite(t, 4), setup{command: command, oneHost: true})

@@ -83,7 +83,7 @@ func TestReleaseThatNeverLogsInLosesNoCommand(t *testing.T) {
 
 func TestDeployOfOneFileIsQuick(t *testing.T) {
 	if !long() {
-		t.Skip("long form: it measures, on a quiet machine; `make workers` runs it")
+		t.Skip("long form: it measures, on a quiet machine; `make test-workers-timed` runs it")
 	}
 	const maxAdded = 2 * time.Second
 	p := newProject(t, "--files", "data")

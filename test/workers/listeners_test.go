@@ -190,7 +190,7 @@ func testShardingManager(t *testing.T, flags []string) {
 // No copy can start while 20,000 events come. Then all nodes are restarted.
 func TestLongAbsence(t *testing.T) {
 	if !long() {
-		t.Skip("long form: 20,000 events; `make workers` runs it")
+		t.Skip("long form: 20,000 events; `make test-workers-timed` runs it")
 	}
 	command := discordJS.command(t)
 	s := newSite(t, 4)

@@ -11,7 +11,7 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-// promptly returns how long a prompt answer may take. Only `make workers` has the machine to itself, so the other forms
+// promptly returns how long a prompt answer may take. Only the long form has the machine to itself, so the other forms
 // allow for a busy one.
 func promptly() time.Duration {
 	if long() {

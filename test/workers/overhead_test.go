@@ -39,7 +39,7 @@ func latencyOf(questions []question, calls *recording) latency {
 // cluster's log, and through the proxy, but no wait for other events: `make bench` measures that.
 func TestOverhead(t *testing.T) {
 	if !long() {
-		t.Skip("long form: it measures, on a quiet machine; `make workers` runs it")
+		t.Skip("long form: it measures, on a quiet machine; `make test-workers-timed` runs it")
 	}
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		// TestCostOfRunningOnce measures what the default adds to this.
@@ -81,7 +81,7 @@ func TestOverhead(t *testing.T) {
 // The program's own start is the time until its first answer when it connects directly.
 func TestRestartAfterAKill(t *testing.T) {
 	if !long() {
-		t.Skip("long form: it measures, on a quiet machine; `make workers` runs it")
+		t.Skip("long form: it measures, on a quiet machine; `make test-workers-timed` runs it")
 	}
 	const maxAdded = 300 * time.Millisecond
 	inEachLibrary(t, func(t *testing.T, command []string) {

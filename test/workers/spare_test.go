@@ -16,7 +16,7 @@ import (
 // TestSpareWithoutNodeJS: a release without dependencies installs on a machine that can't run it.
 func TestSpareWithoutNodeJS(t *testing.T) {
 	if !long() {
-		t.Skip("long form: `make workers` runs it")
+		t.Skip("long form: `make test-workers-timed` runs it")
 	}
 	t.Parallel()
 	p := newProject(t)
