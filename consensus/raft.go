@@ -24,7 +24,7 @@ type Raft struct {
 	raft  *raft.Raft
 	wire  *wire
 	fsm   *machineFSM
-	logs  raft.LogStore
+	logs  *logCache
 	sizes *logSizes
 	store *store.Store
 	// parallel is the layer of logs that may still be writing in the background.
@@ -89,7 +89,7 @@ func Open(o Options) (*Raft, error) {
 }
 
 // start wraps raft's log store in this package's layers, and starts raft. From raft down to the disk the layers are
-// logCache, tailLog, parallelLog, logSizes and guardedLog.
+// firstEntryHidden, logCache, tailLog, parallelLog, logSizes and guardedLog.
 func (r *Raft) start() error {
 	g := newGuard(r.opts.StoreTimeout, r.fatal)
 	inner := r.store.Log
@@ -132,7 +132,7 @@ func (r *Raft) newRaft(stable raft.StableStore) (_ *raft.Raft, err error) {
 		}
 		err = store.Damaged(store.PartLog, errors.Join(store.ErrBelowDamagedSnapshot, r.fsm.failed))
 	}()
-	rf, err := raft.NewRaft(r.config(), r.fsm, r.logs, stable, r.store.Snapshots, r.wire)
+	rf, err := raft.NewRaft(r.config(), r.fsm, firstEntryHidden{r.logs, r}, stable, r.store.Snapshots, r.wire)
 	switch {
 	case err == nil:
 		return rf, nil

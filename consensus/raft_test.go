@@ -223,7 +223,7 @@ func TestPreVoteAndMonotonicSurviveTheWrappers(t *testing.T) {
 		if _, err := n.wire.AppendEntriesPipeline("n1", "x"); !errors.Is(err, raft.ErrPipelineReplicationNotSupported) {
 			t.Errorf("pipelining is on: %v", err)
 		}
-		if m, ok := n.logs.(raft.MonotonicLogStore); !ok || !m.IsMonotonic() {
+		if m, ok := raft.LogStore(firstEntryHidden{n.logs, n.Raft}).(raft.MonotonicLogStore); !ok || !m.IsMonotonic() {
 			t.Error("raft would leave a log in front of a snapshot that doesn't follow it")
 		}
 	})

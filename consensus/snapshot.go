@@ -190,16 +190,8 @@ func (r *Raft) lastSnapshot() int64 {
 
 // setTrailing tells raft how many entries to keep behind a snapshot. ReloadConfig applies zero fields too, so it gets
 // the whole current configuration.
-//
-// The log's very first entry is never kept. Raft sends a snapshot only if the leader lacks the next entry that a
-// follower needs. A node with an empty disk would otherwise apply all that the cluster has ever done, which can take
-// far longer.
 func (r *Raft) setTrailing() error {
 	conf := r.raft.ReloadableConfig()
-	allButTheFirst := max(r.raft.LastIndex(), 1) - 1
 	conf.TrailingLogs = r.sizes.trailing(r.opts.TrailingBytes)
-	if first, err := r.sizes.FirstIndex(); err == nil && first == 1 {
-		conf.TrailingLogs = min(conf.TrailingLogs, allButTheFirst)
-	}
 	return r.raft.ReloadConfig(conf)
 }

@@ -85,23 +85,31 @@ func TestLargeSnapshotAllowsMoreEffort(t *testing.T) {
 
 // The log that trails a snapshot is small here, but it may take minutes to apply.
 func TestEmptyNodeGetsTheSnapshotInsteadOfTheWholeLog(t *testing.T) {
-	simtest.Run(t, func(t *testing.T) {
-		c := newCluster(t, 1, nil)
-		l := c.Leader()
-		for i := range 20 {
-			c.propose(l, fmt.Sprintf("e%d x", i))
-		}
-		must(t, l.Snapshot(t.Context()))
-		if first, _ := l.logs.FirstIndex(); first != 2 {
-			t.Errorf("the leader's log begins at %d, want all but its first entry for the followers that lag", first)
-		}
-		joiner := c.Start("n2")
-		c.Add(joiner)
-		c.EnsureSame()
-		if first, _ := joiner.logs.FirstIndex(); first <= l.snapshotIndex() {
-			t.Errorf("the new node got the log from %d on, although a snapshot reaches to %d", first, l.snapshotIndex())
-		}
-	})
+	for _, kind := range store.Kinds {
+		t.Run(string(kind), func(t *testing.T) {
+			simtest.Run(t, func(t *testing.T) {
+				dir := simtest.Dir(t)
+				c := newCluster(t, 1, func(o *Options) {
+					onDisk(dir, nil)(o)
+					o.LogStore = kind
+				})
+				l := c.Leader()
+				for i := range 20 {
+					c.propose(l, fmt.Sprintf("e%d x", i))
+				}
+				must(t, l.Snapshot(t.Context()))
+				if first, _ := l.logs.FirstIndex(); first != 1 {
+					t.Errorf("the leader's log begins at %d, so it couldn't start if its snapshot were damaged", first)
+				}
+				joiner := c.Start("n2")
+				c.Add(joiner)
+				c.EnsureSame()
+				if first, _ := joiner.logs.FirstIndex(); first <= l.snapshotIndex() {
+					t.Errorf("the new node got the log from %d on, and the snapshot is at %d", first, l.snapshotIndex())
+				}
+			})
+		})
+	}
 }
 
 // pausing is a machine that calls a function before each capture.
