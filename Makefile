@@ -1,7 +1,7 @@
 # The repository's chores. Each is one command that can be typed as well.
 .PHONY: build demo test test-long test-race test-upgrade lint layout bench test-clients test-workers workers
 .PHONY: build-race test-race-all test-workers-timed test-large test-browser test-browser-large
-.PHONY: guards chaos load soak tickets refusals fuzz
+.PHONY: js-libraries guards chaos load soak tickets refusals fuzz
 .PHONY: release release-check test-packages image test-deploy test-kubernetes test-install test-live clean
 
 build:
@@ -72,9 +72,14 @@ layout:
 bench:
 	go run ./test/bench
 
+# The pinned discord.js and oceanic.js, for tests. Targets that may run side by side depend on it, so that none of them
+# sees half an installation.
+js-libraries:
+	test/clients/install
+
 # Real foreign clients against the simulator and a cluster's proxy; Node.js and
 # Python with discord.py are used where they are. `test/clients/run -v -full` is the long form.
-test-clients:
+test-clients: js-libraries
 	tools/clients
 
 # Bots in discord.js and discord.py that the nodes run, stopped in each way once. Needs root.
@@ -96,7 +101,7 @@ workers:
 	test/workers/run -v -parallel 1 -times 10 -timeout 120m
 
 # The console in Chromium, on nodes that are killed under it. Skipped where no browser is.
-test-browser:
+test-browser: js-libraries
 	cd test/browser && go test -count=1 -timeout 10m ./...
 
 # What the console costs with 100,000 guilds. Needs a quiet machine.
@@ -112,33 +117,34 @@ test-large:
 # Each guard of the table in test/guards is taken out of the code: its test must fail
 # (docs/testing.md). `go test ./test/guards -run TestGuards/fencing -v` runs one area.
 guards:
-	go test ./test/guards -run TestGuards -v -timeout 60m
+	go test ./test/guards -count=1 -run TestGuards -v -timeout 60m
 
 # Faults by seed, in the model, on a virtual clock, and then on real processes for 20 minutes
 # (docs/testing.md); a short form is in `make test`. Namespaces, for faults of the network,
 # need root.
 chaos:
-	go test ./test/model -run 'TestModel$$|TestScenarios' -v -timeout 60m -model.seeds 16000
-	go test ./test/chaos -run TestSearch -timeout 6h -chaos.seeds 2000
-	go test ./test/chaos -run TestSearch -timeout 1h -chaos.seeds 100 -chaos.kinds op-forget-slow,member-demote,kill-unheard
-	go test ./test/guards -run TestSearchFinds -v -timeout 2h
-	go test ./test/chaos -run TestChaos -v -timeout 60m -chaos.time 20m -chaos.seeds 10
+	go test ./test/model -count=1 -run 'TestModel$$|TestScenarios' -v -timeout 60m -model.seeds 16000
+	go test ./test/chaos -count=1 -run TestSearch -timeout 6h -chaos.seeds 2000
+	go test ./test/chaos -count=1 -run TestSearch -timeout 1h -chaos.seeds 100 \
+		-chaos.kinds op-forget-slow,member-demote,kill-unheard
+	go test ./test/guards -count=1 -run TestSearchFinds -v -timeout 2h
+	go test ./test/chaos -count=1 -run TestChaos -v -timeout 60m -chaos.time 20m -chaos.seeds 10
 
 # 5,000 messages a second for ten minutes, and a kill every ten seconds.
 load:
-	go test ./test/chaos -run TestLoad -v -timeout 60m -chaos.load 10m
+	go test ./test/chaos -count=1 -run TestLoad -v -timeout 60m -chaos.load 10m
 
 # An hour of faults that end no process, which must not use more and more.
 soak:
-	go test ./test/chaos -run TestSoak -v -timeout 90m -chaos.soak 1h
+	go test ./test/chaos -count=1 -run TestSoak -v -timeout 90m -chaos.soak 1h
 
 # 500 tickets whose handler fails once, and a kill every two seconds.
 tickets:
-	go test ./test/scenario -run TestTicketsAreCreatedOnce -v -timeout 30m -tickets 500
+	go test ./test/scenario -count=1 -run TestTicketsAreCreatedOnce -v -timeout 30m -tickets 500
 
 # An hour of 200 guilds, of which a tenth refuses the bot.
 refusals:
-	go test ./test/scenario -run TestGuildsRefuse -v -timeout 90m -refusals 1h
+	go test ./test/scenario -count=1 -run TestGuildsRefuse -v -timeout 90m -refusals 1h
 
 fuzz:
 	tools/fuzz 30
@@ -170,7 +176,7 @@ test-kubernetes:
 
 # `go install ...@latest` and a bot's own module, from outside the checkout.
 test-install:
-	go test ./test/install -v -outside
+	go test ./test/install -count=1 -v -outside
 
 # The package under systemd and the containers on Docker's engine, in machines that are
 # booted for it. Skipped without root or QEMU.
