@@ -83,8 +83,8 @@ func (a backupCommands) recover() *cobra.Command {
 			return err
 		}
 		a.printf("\nrecovered node %s as cluster %s, generation %d (a counter of restores and recoveries)\nnext: "+
-			"start this node as before, then start each other node with an empty --data-dir, "+
-			"and run `botnode setup` again, or without setup `botnode join`\n",
+			"run `botnode setup` again, with this host and the new ones. Without setup, start this node as before, "+
+			"and each other node with an empty --data-dir and `botnode join`\n",
 			r.NodeID, res.Cluster, res.Generation)
 		return nil
 	}

@@ -166,8 +166,7 @@ func (a *caller) projectHosts(dir string, otherwise target) (target, error) {
 	}
 	if len(secrets.Hosts) == 0 {
 		return target{}, errs.WithHint(usagef("%s names a cluster for which this computer has no tokens", file.Path()),
-			fmt.Sprintf("if the cluster is yours, copy the folder %s from the computer that set it up; "+
-				"for another node, pass --http", secrets.Dir))
+			"if the cluster is yours, run `botnode setup` with the names of its hosts; for another node, pass --http")
 	}
 	if secrets.Export != "" {
 		a.warnf("the bot's nodes are off for an uninstall that was interrupted; `botnode setup --uninstall` goes on\n")

@@ -47,7 +47,7 @@ func (f *finder) worker(b *api.Bot) {
 	}
 	f.workerBacklog(w)
 	if w.RecentCrashes >= CrashLoop {
-		f.add("worker_crashing", hintWorkerOutput+"; fix the crash, then run "+deployCommand(w),
+		f.add("worker_crashing", hintWorkerOutput+"; if the fault is in the code, fix it, and run "+deployCommand(w),
 			"the worker of bot %s has crashed %d times in five minutes; last crash: %s",
 			b.Name, w.RecentCrashes, w.Why)
 	}
