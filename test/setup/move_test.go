@@ -83,7 +83,10 @@ func (s *site) oldBotAnswers(start func()) {
 	before := len(s.discord.Ledger().Sessions())
 	start()
 	must(s.t, wait.Try(3*wait.Patience, func() error {
-		return wait.That(len(s.discord.Ledger().Sessions()) > before, "the old bot doesn't connect")
+		sessions := s.discord.Ledger().Sessions()
+		// Discord sends a session no message of a guild before that guild.
+		hasGuilds := len(sessions) > before && !sessions[len(sessions)-1].Loaded.IsZero()
+		return wait.That(hasGuilds, "the old bot doesn't connect")
 	}))
 	s.answers()
 }
