@@ -17,6 +17,9 @@ import (
 // TestAllNodesComeBackElsewhere: containers start with other addresses, all at once, and
 // find each other by --join. What they find is in the configuration afterwards.
 func TestAllNodesComeBackElsewhere(t *testing.T) {
+	if raceDetector {
+		t.Skip("raft has a race of its own when a peer's address changes: https://github.com/hashicorp/raft/issues/681")
+	}
 	simtest.Run(t, func(t *testing.T) {
 		ids := []string{"joe", "mike", "robert"}
 		var generation atomic.Int32
