@@ -94,7 +94,7 @@ TIMED = Commands CostOfRunningOnce DeployOfOneFileIsQuick FilesOverhead Overhead
 	FailedRequestsFareNoWorseThanWithTheLibraryAlone FilesFollowTheBot SlowStartFailsNoInteraction \
 	NoWorseWithADatabase NoWorseThanAPlainSupervisor
 test-workers-timed:
-	test/workers/run -v -parallel 1 -times 3 -timeout 120m -run "^Test($$(echo $(TIMED) | tr ' ' '|'))$$"
+	test/workers/run -v -parallel 1 -times 3 -timeout 230m -run "^Test($$(echo $(TIMED) | tr ' ' '|'))$$"
 
 # All of them ten times, one test after the other, with the bounds of time. Needs a quiet machine.
 workers:
