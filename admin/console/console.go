@@ -8,9 +8,11 @@ import (
 	"crypto/sha256"
 	"embed"
 	"encoding/base64"
+	"fmt"
 	"mime"
 	"net/http"
 	"path"
+	"sync"
 	"time"
 )
 
@@ -38,12 +40,25 @@ var types = map[string]string{
 	".svg":  "image/svg+xml",
 }
 
-// Handler serves the page at / and its parts below /console/.
+// version is a hash of all files. The page loads them from a folder with this name, so a browser may keep them for
+// good, and needn't ask for each of dozens at every visit. After an upgrade it can't mix old files with new ones.
+var version = sync.OnceValue(func() string {
+	sum := sha256.New()
+	entries, _ := files.ReadDir("page") // they are embedded
+	for _, entry := range entries {
+		body, _ := files.ReadFile("page/" + entry.Name())
+		fmt.Fprintf(sum, "%s %d %s", entry.Name(), len(body), body)
+	}
+	return base64.RawURLEncoding.EncodeToString(sum.Sum(nil)[:12])
+})
+
+// Handler serves the page at / and its files below /console/.
 func Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) { serve(w, r, "index.html") })
-	mux.HandleFunc("GET /console/{file}",
-		func(w http.ResponseWriter, r *http.Request) { serve(w, r, r.PathValue("file")) })
+	serveFile := func(w http.ResponseWriter, r *http.Request) { serve(w, r, r.PathValue("file")) }
+	mux.HandleFunc("GET /console/{file}", serveFile)
+	mux.HandleFunc("GET /console/{version}/{file}", serveFile)
 	return mux
 }
 
@@ -52,6 +67,9 @@ func serve(w http.ResponseWriter, r *http.Request, name string) {
 	if err != nil {
 		http.NotFound(w, r)
 		return
+	}
+	if name == "index.html" {
+		body = bytes.ReplaceAll(body, []byte(`"/console/`), []byte(`"/console/`+version()+"/"))
 	}
 	h := w.Header()
 	h.Set("Content-Security-Policy", policy)
@@ -66,8 +84,10 @@ func serve(w http.ResponseWriter, r *http.Request, name string) {
 	h.Set("Referrer-Policy", "same-origin")
 	h.Set("Cross-Origin-Opener-Policy", "same-origin")
 	h.Set("Cross-Origin-Resource-Policy", "same-origin")
-	// After an upgrade a browser must not mix cached old files with new ones.
 	h.Set("Cache-Control", "no-cache")
+	if r.PathValue("version") == version() {
+		h.Set("Cache-Control", "max-age=31536000, immutable")
+	}
 	sum := sha256.Sum256(body)
 	h.Set("ETag", `"`+base64.RawURLEncoding.EncodeToString(sum[:12])+`"`)
 	http.ServeContent(w, r, name, time.Time{}, bytes.NewReader(body))

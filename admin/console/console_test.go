@@ -55,7 +55,7 @@ var (
 	outside = regexp.MustCompile(`https?://[\w.]+`)
 	markup  = regexp.MustCompile(`innerHTML|outerHTML|insertAdjacentHTML|document\.write|DOMParser|\beval\(|new Function|srcdoc`)
 	imports = regexp.MustCompile(`(?m)^import .* from '\./([\w.]+)'`)
-	preload = regexp.MustCompile(`modulepreload" href="/console/([\w.]+)"`)
+	preload = regexp.MustCompile(`modulepreload" href="/console/[\w-]+/([\w.]+)"`)
 )
 
 // TestPageIsWhole: the page loads nothing from elsewhere, makes no markup of text, and its
@@ -92,6 +92,18 @@ func TestPageIsWhole(t *testing.T) {
 	for name := range named {
 		if !wanted[name] {
 			t.Errorf("nobody imports %s", name)
+		}
+	}
+}
+
+func TestOnlyFilesOfThisVersionAreKeptByBrowsers(t *testing.T) {
+	script := regexp.MustCompile(`src="(.*?)"`).FindStringSubmatch(get(t, "/").Body.String())[1]
+	for path, isKept := range map[string]bool{
+		script: true, "/": false, "/console/main.js": false, "/console/another-version/main.js": false,
+	} {
+		w := get(t, path)
+		if caching := w.Header().Get("Cache-Control"); w.Code != http.StatusOK || (caching != "no-cache") != isKept {
+			t.Errorf("%s: %d, Cache-Control %q", path, w.Code, caching)
 		}
 	}
 }
