@@ -334,9 +334,21 @@ func (s *State) shard(bot string, k ShardKey) (*Bot, *Shard, Result) {
 }
 
 func (b *Bot) sortedShards() []*Shard {
-	keys := sortedKeys(b.shards, ShardKey.compare)
-	out := make([]*Shard, 0, len(keys))
-	for _, k := range keys {
+	out := make([]*Shard, 0, len(b.shards))
+	// The leader calls this many times a second. As a rule a bot has exactly the shards of its layout, which need no
+	// sorting.
+	if len(b.shards) == int(b.Layout) {
+		for index := range b.Layout {
+			if sh := b.shards[ShardKey{Layout: b.Layout, Index: index}]; sh != nil {
+				out = append(out, sh)
+			}
+		}
+	}
+	if len(out) == len(b.shards) {
+		return out
+	}
+	out = out[:0]
+	for _, k := range sortedKeys(b.shards, ShardKey.compare) {
 		out = append(out, b.shards[k])
 	}
 	return out

@@ -69,13 +69,20 @@ func (b *Bot) Shard(k ShardKey) (Shard, bool) {
 // Shards returns copies of the shards of the layout in force, by index. It includes a growing bot's
 // new shards that have their guilds, and old shards that still have pending entries.
 func (b *Bot) Shards() []Shard {
-	out := make([]Shard, 0, len(b.shards))
-	for _, sh := range b.sortedShards() {
-		if b.inUse(sh) || sh.pending.Len() > 0 {
-			out = append(out, *sh)
+	return slices.AppendSeq(make([]Shard, 0, len(b.shards)), b.EachShard())
+}
+
+// EachShard yields what Shards returns, without a slice of copies. For a large bot, such slices would be most of an
+// idle leader's garbage.
+func (b *Bot) EachShard() iter.Seq[Shard] {
+	return func(yield func(Shard) bool) {
+		for _, sh := range b.sortedShards() {
+			isListed := b.inUse(sh) || sh.pending.Len() > 0
+			if isListed && !yield(*sh) {
+				return
+			}
 		}
 	}
-	return out
 }
 
 // Permit returns who got the newest permit of an identify key, and whether it

@@ -150,7 +150,7 @@ func (m *Manager) checkBacklog(bot string, seen *backlogSeen) (bound int64, load
 		}
 		*seen = backlogSeen{level: level, since: m.now()}
 		load = b.Backlog()
-		for _, sh := range b.Shards() {
+		for sh := range b.EachShard() {
 			mine = mine || sh.Owner == m.o.Self
 		}
 	})

@@ -207,7 +207,7 @@ func (d *dispatcher) handleInput(in dispatchInput) {
 				for e := range s.Bot(name).PendingEntries() {
 					all = append(all, e)
 				}
-				for _, sh := range s.Bot(name).Shards() {
+				for sh := range s.Bot(name).EachShard() {
 					in := fsm.ShardRef{Bot: name, Shard: sh.Key}
 					if sh.Owner == d.m.o.Self {
 						d.mail.push(dispatchInput{granted: &in})

@@ -24,7 +24,7 @@ func (m *Manager) Flush(ctx context.Context) {
 	m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		for _, name := range s.BotNames() {
 			b := s.Bot(name)
-			for _, sh := range b.Shards() {
+			for sh := range b.EachShard() {
 				if !sh.Owner.None() && s.EventDelayMS(b) > 0 {
 					owners[sh.Owner.ID] = true
 				}

@@ -302,7 +302,7 @@ func (m *Manager) Idle() bool {
 	idle := true
 	m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		for _, name := range s.BotNames() {
-			for _, sh := range s.Bot(name).Shards() {
+			for sh := range s.Bot(name).EachShard() {
 				idle = idle && sh.Owner != m.o.Self && sh.RunBy(m.o.Self) == 0
 			}
 		}

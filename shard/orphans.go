@@ -19,7 +19,7 @@ func (m *Manager) dialOrphans(owner fsm.NodeRef) {
 	epochs := make(map[fsm.ShardRef]uint64)
 	m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		for _, name := range s.BotNames() {
-			for _, sh := range s.Bot(name).Shards() {
+			for sh := range s.Bot(name).EachShard() {
 				if sh.Owner == owner && sh.SID != "" && len(epochs) < maxEarlyDials {
 					epochs[fsm.ShardRef{Bot: name, Shard: sh.Key}] = sh.Epoch + 1
 				}

@@ -63,7 +63,7 @@ func (m *Manager) urlsForSpares() map[fsm.ShardRef]string {
 	urls := make(map[fsm.ShardRef]string)
 	m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		for _, name := range s.BotNames() {
-			for _, sh := range s.Bot(name).Shards() {
+			for sh := range s.Bot(name).EachShard() {
 				isOfAnotherNode := !sh.Owner.None() && sh.Owner != m.o.Self
 				if isOfAnotherNode && sh.SID != "" && m.bots[name] != nil && len(urls) < maxSpares {
 					urls[fsm.ShardRef{Bot: name, Shard: sh.Key}] = sh.URL

@@ -51,7 +51,7 @@ func (l *Leader) SetBudgetReset(bot string, at Time) { l.backoff(bot).budgetRese
 // short-lived, the new one must first last for Timing.Pause.
 func (l *Leader) updateBackoff(now Time, b *fsm.Bot) {
 	p := l.backoff(b.Name)
-	for _, sh := range b.Shards() {
+	for sh := range b.EachShard() {
 		t := p.lastStarts[sh.Key]
 		if t.starts > 0 && sh.SID != "" && now >= t.at+l.Timing.Pause {
 			t.starts = 0

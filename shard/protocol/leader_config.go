@@ -16,7 +16,7 @@ func (l *Leader) planSessions(now Time, s *fsm.State, b *fsm.Bot, live map[strin
 		return // the next session would have to wait
 	}
 	var next fsm.Shard // the first shard that needs a new session; its SID, the session's id, is "" if none does
-	for _, sh := range b.Shards() {
+	for sh := range b.EachShard() {
 		if sh.Parked {
 			continue // an operator has disconnected the shard, and its session may be in use elsewhere
 		}

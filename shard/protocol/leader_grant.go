@@ -47,7 +47,7 @@ func (l *Leader) countShards(s *fsm.State) {
 	l.shardCounts = make(map[string]map[string]int)
 	for _, name := range s.BotNames() {
 		of := make(map[string]int)
-		for _, sh := range s.Bot(name).Shards() {
+		for sh := range s.Bot(name).EachShard() {
 			of[sh.Owner.ID]++
 		}
 		l.shardCounts[name] = of
@@ -60,14 +60,13 @@ func (l *Leader) planShards(now Time, s *fsm.State, b *fsm.Bot, live map[string]
 	if err != nil {
 		where = fsm.Placement{} // perhaps a newer version's syntax: use the default
 	}
-	var shards []fsm.Shard
-	for _, sh := range b.Shards() {
+	shards := b.Shards()
+	for _, sh := range shards {
 		if sh.Parked {
 			l.planParked(now, s, b, sh, where, live)
-		} else {
-			shards = append(shards, sh)
 		}
 	}
+	shards = slices.DeleteFunc(shards, func(sh fsm.Shard) bool { return sh.Parked })
 	placed := make([]Assignment, len(shards))
 	orphan := make([]bool, len(shards))
 	for i, sh := range shards {

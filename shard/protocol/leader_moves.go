@@ -57,7 +57,7 @@ func (l *Leader) Prepared(bot string, k fsm.ShardKey, epoch uint64) {
 
 // planMoves advances a bot's planned moves.
 func (l *Leader) planMoves(now Time, s *fsm.State, b *fsm.Bot, live map[string]liveNode) {
-	for _, sh := range b.Shards() {
+	for sh := range b.EachShard() {
 		id := shardID{b.Name, sh.Key}
 		m := l.moves[id]
 		if m == nil {

@@ -29,7 +29,7 @@ func (l *Leader) Refuses(now Time, ref fsm.NodeRef, stuck bool) bool {
 // OwnsAShard reports whether a process owns a shard of any bot.
 func OwnsAShard(s *fsm.State, ref fsm.NodeRef) bool {
 	for _, name := range s.BotNames() {
-		for _, sh := range s.Bot(name).Shards() {
+		for sh := range s.Bot(name).EachShard() {
 			if sh.Owner == ref {
 				return true
 			}
