@@ -46,8 +46,10 @@ type conn struct {
 	resumeURL       string // the address that READY names as resume_gateway_url
 	workerResumeURL string // replaces resumeURL if the client turns out to be a worker
 	addr            string // the client's address, for limits
-	slot            *slot
-	log             *zap.Logger
+	// wantsHelloAtOnce is true if the client has said with hello=now that it needs no pause before HELLO.
+	wantsHelloAtOnce bool
+	slot             *slot
+	log              *zap.Logger
 
 	// stream is the source of events if the client catches up (see catchesUp), and else nil.
 	stream atomic.Pointer[controller.Stream]
@@ -148,6 +150,9 @@ func (c *conn) loop() {
 // beforeHello delays HELLO: some clients lose a HELLO that arrives together with the upgrade response, and
 // then wait forever. The delay ends early if the client sends something.
 func (c *conn) beforeHello() (first *input) {
+	if c.wantsHelloAtOnce {
+		return nil
+	}
 	pause := time.NewTimer(helloPause)
 	defer pause.Stop()
 	select {

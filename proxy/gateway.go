@@ -48,7 +48,8 @@ func (s *Server) serveGateway(w http.ResponseWriter, r *http.Request) {
 	c := &conn{
 		s: s, ws: ws, cork: cork.conn, pack: packer, version: version, addr: slot.addr, slot: slot, log: s.log,
 		resumeURL: s.gatewayURL(r), workerResumeURL: s.workerURL(r),
-		inbox: make(chan input, 8), results: make(chan func()), ends: make(chan *ending, 4),
+		wantsHelloAtOnce: r.URL.Query().Get("hello") == "now",
+		inbox:            make(chan input, 8), results: make(chan func()), ends: make(chan *ending, 4),
 		loopDone: make(chan struct{}), readerDone: make(chan struct{}), ending: refusal,
 	}
 	ws.SetPongHandler(c.pong)

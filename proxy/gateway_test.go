@@ -164,6 +164,11 @@ func TestHelloComesApart(t *testing.T) {
 		if took := time.Since(begun); took != helloPause {
 			t.Errorf("HELLO came after %v", took)
 		}
+		begun = time.Now()
+		b.nodes[0].dial("hello=now")
+		if took := time.Since(begun); took != 0 {
+			t.Errorf("HELLO came after %v for a client that wants it at once", took)
+		}
 		c := b.nodes[0].connect("")
 		c.send(discord.OpHeartbeat, "null")
 		if hello, ack := c.next(), c.next(); hello.Op != discord.OpHello || ack.Op != discord.OpHeartbeatACK {

@@ -79,7 +79,8 @@ def gateway(url: str, headers: Any) -> str:
             "install discord.py 2, py-cord, nextcord or disnake"
         )
     query = re.sub(r"&compress=[^&]*", "", found["query"])  # on loopback, compression only costs time
-    return f"ws{URL[len('http'):]}/{query}"
+    # Otherwise the node pauses before HELLO, for clients that would lose it. aiohttp doesn't.
+    return f"ws{URL[len('http'):]}/{query}&hello=now"
 
 
 def _text(value: object) -> str:
