@@ -18,7 +18,7 @@ func cut(generation uint64, c *Events) (all []*Fragment) {
 	return all
 }
 
-func partCases() []guardCase {
+func fragmentCases() []guardCase {
 	p, other := cut(1, events(1, 1, message(2, 40))), cut(1, events(1, 1, message(2, 41)))
 	gap, stale := cut(1, events(1, 7, message(8, 40))), cut(9, events(1, 1, message(2, 40)))
 	has := func(c int64, kept uint64) func(*bench) bool {
@@ -52,9 +52,9 @@ func partCases() []guardCase {
 	}
 }
 
-// TestPartsChangeNothing: whatever late repeats and snapshots come first, an owner that proposes all fragments
+// TestFragmentsChangeNothing: whatever late repeats and snapshots come first, an owner that proposes all fragments
 // in order ends with the state that the command itself gives.
-func TestPartsChangeNothing(t *testing.T) {
+func TestFragmentsChangeNothing(t *testing.T) {
 	cmd, next := events(1, 1, message(2, 40), message(3, 41)), events(1, 3, message(4, 40))
 	want := setup(t)
 	want.must(&Rules{N: KnownRules}, cmd, next)

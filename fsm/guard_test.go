@@ -23,8 +23,9 @@ func TestGuards(t *testing.T) {
 	for name, cases := range map[string][]guardCase{
 		"cluster": clusterCases(), "bot": botCases(), "shard": shardCases(), "permit": permitCases(),
 		"events": eventCases(), "entry": entryCases(), "kv": kvCases(), "chore": choreCases(), "manual": manualCases(), "trust": trustCases(),
-		"admin token": adminTokenCases(), "bot token": botTokenCases(), "succession": successionCases(), "part": partCases(),
-		"removal": removalCases(),
+		"admin token": adminTokenCases(), "bot token": botTokenCases(), "succession": successionCases(),
+		"fragment": fragmentCases(),
+		"removal":  removalCases(),
 	} {
 		for _, c := range cases {
 			t.Run(name+"/"+c.name, c.run)

@@ -11,8 +11,8 @@ import (
 	"github.com/botnode/botnode/node/peers"
 )
 
-// partOf returns a node's page of at most size of its lines, which have the given times.
-func partOf(node string, times []int64, at cursor, size int) nodeAnswer {
+// answerOf returns a node's page of at most size of its lines, which have the given times.
+func answerOf(node string, times []int64, at cursor, size int) nodeAnswer {
 	p := nodeAnswer{node: node}
 	p.Through = max(at.after(node), slices.Max(times))
 	for _, t := range times {
@@ -41,7 +41,7 @@ func TestPagesOfSeveralNodesAreInOrder(t *testing.T) {
 		at := newCursor(0)
 		for more := true; more; {
 			var lines []nodeLine
-			lines, more = page([]nodeAnswer{partOf("joe", joe, at, size), partOf("mike", mike, at, size)}, at)
+			lines, more = page([]nodeAnswer{answerOf("joe", joe, at, size), answerOf("mike", mike, at, size)}, at)
 			if len(lines) > botlog.PageLines {
 				t.Errorf("a page has %d lines", len(lines))
 			}
@@ -59,8 +59,8 @@ func TestPagesOfSeveralNodesAreInOrder(t *testing.T) {
 func TestASlowClockLosesNoLine(t *testing.T) {
 	t.Parallel()
 	at := newCursor(0)
-	page([]nodeAnswer{partOf("joe", []int64{100}, at, 9), partOf("mike", []int64{1}, at, 9)}, at)
-	lines, _ := page([]nodeAnswer{partOf("joe", []int64{100}, at, 9), partOf("mike", []int64{1, 2}, at, 9)}, at)
+	page([]nodeAnswer{answerOf("joe", []int64{100}, at, 9), answerOf("mike", []int64{1}, at, 9)}, at)
+	lines, _ := page([]nodeAnswer{answerOf("joe", []int64{100}, at, 9), answerOf("mike", []int64{1, 2}, at, 9)}, at)
 	if len(lines) != 1 || lines[0].At != 2 {
 		t.Errorf("got %+v", lines)
 	}
@@ -68,7 +68,7 @@ func TestASlowClockLosesNoLine(t *testing.T) {
 
 func TestAnEarlierVersionIgnoresUntilAndContext(t *testing.T) {
 	t.Parallel()
-	older := partOf("joe", []int64{1, 2, 3, 4}, newCursor(0), 3).Result
+	older := answerOf("joe", []int64{1, 2, 3, 4}, newCursor(0), 3).Result
 	if got := cutAfter(older, 2); len(got.Lines) != 2 || got.More || got.Through != 2 {
 		t.Errorf("got %+v", got)
 	}
