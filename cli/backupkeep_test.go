@@ -67,6 +67,9 @@ func TestStatusSaysHowOldTheBackupsAre(t *testing.T) {
 		if err := c.Client("mike").NoteDownload(t.Context(), future); !errors.Is(err, errs.ErrBadRequest) {
 			t.Errorf("a backup that can't exist: %v", err)
 		}
+		// Any node may win the election after the restart, and would save another backup if its folder had none.
+		c.Lead("robert")
+		c.awaitBackup("mike", "node robert")
 		time.Sleep(2 * time.Second)
 		c.Lead("mike")
 		newest := c.awaitBackup("robert", "node mike")
