@@ -72,14 +72,13 @@ layout:
 bench:
 	go run ./test/bench
 
-# The pinned discord.js and oceanic.js, for tests. Targets that may run side by side depend on it, so that none of them
-# sees half an installation.
+# The pinned discord.js and oceanic.js, for tests.
 js-libraries:
 	test/clients/install
 
 # Real foreign clients against the simulator and a cluster's proxy; Node.js and
 # Python with discord.py are used where they are. `test/clients/run -v -full` is the long form.
-test-clients: js-libraries
+test-clients:
 	tools/clients
 
 # Bots in discord.js and discord.py that the nodes run, stopped in each way once. Needs root.
