@@ -23,9 +23,8 @@ func TestLeaderDies(t *testing.T) {
 	b.visit(c.url(leader))
 	b.see(`[data-via="` + leader + `"]`)
 	b.see(`[data-node="` + leader + `"] .cell.ready`)
-	if n := eval[int](b, `document.querySelectorAll('.node .cell.ready').length`); n != 24 {
-		t.Errorf("%d shards are shown as ready", n)
-	}
+	// Shards still move to the new nodes, and one that is moving isn't ready.
+	b.until(`document.querySelectorAll('.node .cell.ready').length === 24`)
 	killed := time.Now()
 	c.Kill9(leader)
 	b.see(`[data-from="` + leader + `"]`)
