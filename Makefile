@@ -1,7 +1,7 @@
 # The repository's chores. Each is one command that can be typed as well.
 .PHONY: build demo test test-long test-race test-upgrade lint layout bench test-clients test-workers workers
 .PHONY: build-race test-race-all test-workers-timed test-large test-browser test-browser-large
-.PHONY: js-libraries guards chaos load soak tickets refusals fuzz
+.PHONY: guards chaos load soak tickets refusals fuzz
 .PHONY: release release-check test-packages image test-deploy test-kubernetes test-install test-live clean
 
 build:
@@ -72,10 +72,6 @@ layout:
 bench:
 	go run ./test/bench
 
-# The pinned discord.js and oceanic.js, for tests.
-js-libraries:
-	test/clients/install
-
 # Real foreign clients against the simulator and a cluster's proxy; Node.js and
 # Python with discord.py are used where they are. `test/clients/run -v -full` is the long form.
 test-clients:
@@ -100,7 +96,8 @@ workers:
 	test/workers/run -v -parallel 1 -times 10 -timeout 120m
 
 # The console in Chromium, on nodes that are killed under it. Skipped where no browser is.
-test-browser: js-libraries
+test-browser:
+	test/clients/install
 	cd test/browser && go test -count=1 -timeout 10m ./...
 
 # What the console costs with 100,000 guilds. Needs a quiet machine.

@@ -27,7 +27,7 @@ func nodePathWithSQLite() string { return "NODE_PATH=" + os.Getenv("NODE_PATH") 
 // copyThenRun keeps the files as each process finds them, in a folder with its id.
 const copyThenRun = `mkdir -p data && cp -R data "$SITE/$$" && mv "$SITE/$$" "$SITE/found-$$" && exec "$@"`
 
-// One bot and its nodes take up to a core, and more as its files grow. So in the long form the two bots take turns.
+// One bot and its nodes take more than one of two cores. So in the long form the two bots take turns.
 func TestFilesFollowTheBot(t *testing.T) {
 	t.Parallel()
 	t.Run(discordJS.name, func(t *testing.T) {
