@@ -271,7 +271,7 @@ func (l *loader) files() {
 	*set = base
 	for patch := l.borrow(); patch != nil; patch = l.borrow() {
 		var err error
-		if *set, err = fileset.ApplyWithin(base, *set, patch, l.meter.count); err != nil {
+		if *set, err = fileset.Apply(base, *set, patch, l.meter.count); err != nil {
 			l.fail("files: " + err.Error())
 			return
 		}

@@ -173,7 +173,7 @@ func (c *WriteFiles) write(s *State, b *Bot) Result {
 		return nil
 	}
 	var err error
-	if u.partial, err = fileset.ApplyWithin(base, u.partial, c.Patch, countCopied); err != nil {
+	if u.partial, err = fileset.Apply(base, u.partial, c.Patch, countCopied); err != nil {
 		return refused(err.Error())
 	}
 	u.patches++

@@ -31,7 +31,7 @@ func transfer(t rapid.TB, base, next Set) (got Set, size int) {
 	got = base
 	for patch := range Diff(base, next) {
 		var err error
-		if got, err = Apply(base, got, patch); err != nil || len(patch) > 256<<10 {
+		if got, err = Apply(base, got, patch, anyRoom); err != nil || len(patch) > 256<<10 {
 			t.Fatalf("a patch of %d bytes: %v", len(patch), err)
 		}
 		size += len(patch)
@@ -164,7 +164,7 @@ func FuzzApply(f *testing.F) {
 		}
 	}
 	f.Fuzz(func(t *testing.T, patch []byte) {
-		if set, err := Apply(base, base, patch); err == nil {
+		if set, err := Apply(base, base, patch, anyRoom); err == nil {
 			transfer(t, base, set)
 		}
 	})
@@ -196,3 +196,5 @@ func TestEnvFilesFollowTheChanges(t *testing.T) {
 		}
 	}
 }
+
+func anyRoom(int64) error { return nil }

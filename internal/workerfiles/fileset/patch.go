@@ -17,7 +17,7 @@ const (
 	opCopy    byte = 5 // offset and length in the base's file of the same path
 )
 
-// The estimates, in bytes, with which ApplyWithin accounts for the memory of a pointer and of a File.
+// The estimates, in bytes, with which Apply accounts for the memory of a pointer and of a File.
 const (
 	pointerSize = 8
 	fileSize    = 384
@@ -27,13 +27,10 @@ var errPatch = errors.New("invalid patch of files")
 
 // Apply applies one of the patches that Diff(base, ...) has yielded. For the first patch, partial is base. For each
 // later patch, it is the result of the previous call. The result keeps none of the patch's memory.
-func Apply(base, partial Set, patch []byte) (Set, error) {
-	return ApplyWithin(base, partial, patch, func(int64) error { return nil })
-}
-
-// ApplyWithin is Apply for an untrusted patch, in which a few bytes may describe a large file. As it takes memory
-// beyond the patch's own size, it calls room with the amount, a little at a time. It stops if room returns an error.
-func ApplyWithin(base, partial Set, patch []byte, room func(bytes int64) error) (Set, error) {
+//
+// A few bytes of a patch may describe a large file. So as Apply takes memory beyond the patch's own size, it calls room
+// with the amount, a little at a time. It stops if room returns an error.
+func Apply(base, partial Set, patch []byte, room func(bytes int64) error) (Set, error) {
 	p := patcher{base: base, partial: partial, rest: patch, changes: Changes{}, room: room}
 	if partial.sum == base.sum { // the list of files counts only for the first patch; later ones replace it
 		p.err = room(pointerSize * int64(base.Len()))
