@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/base/shellword"
 	"github.com/botnode/botnode/internal/hosts/project"
 	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/workerfiles/pack"
@@ -136,5 +136,5 @@ func commandText(command []string) string {
 	if len(command) == 0 {
 		return "the one that each node was started with"
 	}
-	return "`" + string(visible(strings.Join(command, " "))) + "`"
+	return "`" + string(visible(shellword.Join(command))) + "`"
 }

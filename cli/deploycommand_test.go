@@ -43,9 +43,9 @@ func TestDeployTakesTheProjectsCommand(t *testing.T) {
 		b.nameCommand("[node, bot.js]")
 		b.during(b.serves(1, 0), deploy, 0, "^sending") // the node has that command too
 		b.nameCommand(`[node, "my bot.js", 80, "{shards}"]`)
-		b.during(b.serves(2, 1), deploy, 0, "command changes to `node my bot.js 80 {shards}`")
+		b.during(b.serves(2, 1), deploy, 0, "command changes to `node 'my bot.js' 80 '{shards}'`")
 		b.wantCommand("node|my bot.js|80|{shards}")
-		b.run("releases", 0, "from release 1 on, the command is `node bot.js`\nfrom release 2 on, the command is `node my")
+		b.run("releases", 0, "from release 1 on, the command is `node bot.js`\nfrom release 2 on, the command is `node 'my")
 		b.during(b.serves(3, 2), "rollback", 0, "command goes back to `node bot.js`")
 
 		b.must(os.Remove(filepath.Join(b.dir, project.FileName)))

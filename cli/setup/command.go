@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/base/shellword"
 	"github.com/botnode/botnode/internal/hosts/project"
 	"github.com/botnode/botnode/internal/operator/errs"
 )
@@ -69,7 +69,7 @@ func (r *run) verifyCommand(ctx context.Context, client *api.Client) error {
 		return err
 	}
 	what := fmt.Sprintf("the bot doesn't run `%s`, which %s has, but the command of an earlier deploy",
-		strings.Join(r.Command, " "), project.FileName)
+		shellword.Join(r.Command), project.FileName)
 	const cure = "`botnode deploy` changes that"
 	if r.namesCommand {
 		return errs.WithHint(fmt.Errorf("%w: %s", errs.ErrRefused, what), cure)

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/base/shellword"
 	"github.com/botnode/botnode/internal/storage/durable"
 	"github.com/botnode/botnode/worker/releases"
 )
@@ -64,16 +65,12 @@ func startText(command []string, variables map[string]string) string {
 		`cd "$(dirname "$0")" || exit 1` + "\n")
 	for _, name := range slices.Sorted(maps.Keys(variables)) {
 		if variableName.MatchString(name) {
-			text.WriteString("export " + name + "=" + shellWord(variables[name]) + "\n")
+			text.WriteString("export " + name + "=" + shellword.Quote(variables[name]) + "\n")
 		} else {
 			text.WriteString("# A shell can't set this one: " + name + "=" + strconv.Quote(variables[name]) + "\n")
 		}
 	}
-	text.WriteString(pathLine + "\nexec")
-	for _, word := range command {
-		text.WriteString(" " + shellWord(word))
-	}
-	return text.String() + "\n"
+	return text.String() + pathLine + "\nexec " + shellword.Join(command) + "\n"
 }
 
 // guideText says what an export has, and how to run it.
@@ -108,15 +105,15 @@ func configOf(s *fsm.State) *fsm.Config {
 // pm2Start returns the command with which pm2 runs the script, and restarts it as the cluster did. pm2 reads a schedule
 // in the server's time zone.
 func pm2Start(name string, c *fsm.Config) string {
-	command := "pm2 start " + startScript + " --name " + shellWord(name)
+	command := "pm2 start " + startScript + " --name " + shellword.Quote(name)
 	if c.WorkerMaxMemory > 0 {
 		command += fmt.Sprintf(" --max-memory-restart %dM", c.WorkerMaxMemory>>20)
 	}
 	const cronFields = 5
 	if words := strings.Fields(c.WorkerRestartAt); len(words) >= cronFields {
-		command += " --cron-restart " + shellWord(strings.Join(words[len(words)-cronFields:], " "))
+		command += " --cron-restart " + shellword.Quote(strings.Join(words[len(words)-cronFields:], " "))
 	} else if len(words) > 0 { // a word such as @daily
-		command += " --cron-restart " + shellWord(words[len(words)-1])
+		command += " --cron-restart " + shellword.Quote(words[len(words)-1])
 	}
 	return command
 }

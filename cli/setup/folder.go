@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/base/shellword"
 	"github.com/botnode/botnode/internal/input/configfile"
 	"github.com/botnode/botnode/internal/input/envfile"
 	"github.com/botnode/botnode/internal/operator/errs"
@@ -130,7 +131,7 @@ func (b *botFolder) readCode(ctx context.Context, o *Options) *pack.Packed {
 	}
 	mayMakeProgram := install != "" || b.build != nil
 	if b.err == nil && !mayMakeProgram && !survey.HasProgram(o.Dir, o.Command) {
-		b.err = errs.WithHint(fmt.Errorf("this folder has no program for `%s`", strings.Join(o.Command, " ")),
+		b.err = errs.WithHint(fmt.Errorf("this folder has no program for `%s`", shellword.Join(o.Command)),
 			"run this command in the bot's folder, and check the command after --; --build COMMAND builds the bot")
 	}
 	if b.err == nil && !mayMakeProgram {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/base/shellword"
 	"github.com/botnode/botnode/internal/hosts/project"
 	"github.com/botnode/botnode/internal/operator/errs"
 )
@@ -44,7 +45,7 @@ func (p *planner) planBot() {
 			"this folder has another bot's token, and its code would replace that of the project's bot")
 	} else if p.deploysCommand() {
 		p.add(step{action: deployCommand}, "deploy this folder, with the command `%s`",
-			strings.Join(p.request.Command, " "))
+			shellword.Join(p.request.Command))
 	}
 	p.add(step{action: saveBackup}, "save a backup in %s", p.known.BackupDir())
 	p.add(step{action: verify}, "wait until the bot runs, and each node could take it over")

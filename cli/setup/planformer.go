@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/cli/setup/pm2"
+	"github.com/botnode/botnode/internal/base/shellword"
 	"github.com/botnode/botnode/internal/hosts/project"
 	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/worker/link"
@@ -34,7 +35,7 @@ func (p *planner) checkCommand() {
 func (p *planner) cureOfNoToken() string {
 	var ways []string
 	for _, folder := range slices.Compact(slices.Sorted(slices.Values(p.bot.former.tokenFolders))) {
-		ways = append(ways, "--from "+shellWord(folder))
+		ways = append(ways, "--from "+shellword.Quote(folder))
 	}
 	if len(ways) == 0 {
 		return cureNoToken
@@ -97,10 +98,10 @@ func (p *planner) planApp(f *former) {
 	}
 	if slices.Equal(app.Command, p.request.Command) && !p.namesCommand {
 		p.note("the command `%s` is that of %s in %s; one after -- takes its place",
-			strings.Join(app.Command, " "), app.Name, f.origin)
+			shellword.Join(app.Command), app.Name, f.origin)
 	} else if app.Command != nil && !slices.Equal(app.Command, p.request.Command) {
 		p.note("%s has the command `%s`, but the one after -- or in %s counts",
-			f.origin, strings.Join(app.Command, " "), project.FileName)
+			f.origin, shellword.Join(app.Command), project.FileName)
 	}
 	for _, remark := range slices.Concat(faults, app.Remarks) {
 		p.note("%s: %s", app.Name, remark)

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/botnode/botnode/internal/base/shellword"
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
@@ -75,12 +76,12 @@ func (p *planner) checkChoice() bool {
 	case from != "":
 		return true
 	case p.known.From != "" && p.known.From != here && !slices.ContainsFunc(p.copies, isEarlier):
-		p.refuse("add --from "+shellWord(p.known.From),
+		p.refuse("add --from "+shellword.Quote(p.known.From),
 			"an earlier run was to take the bot's data from %s", p.known.From)
 	case len(p.copies) > 1:
 		var ways []string
 		for _, c := range p.copies[1:] {
-			ways = append(ways, "--from "+shellWord(c.from()))
+			ways = append(ways, "--from "+shellword.Quote(c.from()))
 		}
 		p.refuse("add "+strings.Join(ways, " or ")+", or --from . for this folder",
 			"the bot's data is in %d places, and nothing says which copy is to go live", len(p.copies))
@@ -107,7 +108,7 @@ func (p *planner) checkFromWasTaken() {
 	}
 	put := p.bot.putCommand(runtime.GOOS)
 	p.refuse("leave out --from. To replace the cluster's data with that folder's, then "+run+put,
-		"--from %s can't be carried out: %s", shellWord(from), why)
+		"--from %s can't be carried out: %s", shellword.Quote(from), why)
 }
 
 // putCommand returns a command line for a system's shell, which replaces the data of a running cluster with the copy.
@@ -125,39 +126,39 @@ func (c *dataCopy) putCommand(system string) string {
 	var commands []string
 	folder, isRemote := c.source.(*Folder)
 	if isRemote {
-		fetch := "ssh " + loginOf(folder) + " " + shellWord(c.tarLine(folder, paths))
+		fetch := "ssh " + loginOf(folder) + " " + shellword.Quote(c.tarLine(folder, paths))
 		commands = []string{"old=$(mktemp -d)", fetch + ` | tar -xf - -C "$old"`}
 	}
 	for _, name := range paths {
 		put := "botnode files put " + pathWord(name)
 		if isRemote {
-			put += ` --from "$old"/` + shellWord(name)
+			put += ` --from "$old"/` + shellword.Quote(name)
 		}
 		commands = append(commands, put)
 	}
 	return strings.Join(commands, " && ")
 }
 
-// pathWord is shellWord for a relative path, which must not be taken for an option.
+// pathWord is shellword.Quote for a relative path, which must not be taken for an option.
 func pathWord(name string) string {
 	if strings.HasPrefix(name, "-") {
 		name = "./" + name
 	}
-	return shellWord(name)
+	return shellword.Quote(name)
 }
 
 // tarLine returns a command for the folder's host that prints an archive of paths. scp would leave out the journal of a
 // database, and couldn't use sudo.
 func (c *dataCopy) tarLine(folder *Folder, paths []string) string {
-	tar := []string{"tar", "-chf", "-", "--hard-dereference", "-C", shellWord(folder.Dir), "--"}
+	tar := []string{"tar", "-chf", "-", "--hard-dereference", "-C", shellword.Quote(folder.Dir), "--"}
 	if folder.usesSudo {
 		tar = slices.Insert(tar, 0, "sudo")
 	}
 	for _, name := range paths {
-		tar = append(tar, shellWord(name))
+		tar = append(tar, shellword.Quote(name))
 		for _, journal := range fileset.Journals(name) {
 			if slices.ContainsFunc(c.files, func(f fileInfo) bool { return f.name == journal }) {
-				tar = append(tar, shellWord(journal))
+				tar = append(tar, shellword.Quote(journal))
 			}
 		}
 	}

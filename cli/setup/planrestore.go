@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/base/shellword"
 	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
@@ -187,7 +188,7 @@ func (p *planner) lastToRun() (last *hostRemains) {
 func (h *hostRemains) asFrom() string {
 	flags := []string{"--from " + h.home().String()}
 	for _, name := range h.files.paths() {
-		flags = append(flags, "--files "+shellWord(name))
+		flags = append(flags, "--files "+shellword.Quote(name))
 	}
 	return strings.Join(flags, " ")
 }

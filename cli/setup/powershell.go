@@ -2,6 +2,8 @@ package setup
 
 import (
 	"strings"
+
+	"github.com/botnode/botnode/internal/base/shellword"
 )
 
 // putInPowerShell is putCommand for PowerShell. Its version 5, which Windows brings along, has no &&, and spoils bytes
@@ -10,7 +12,7 @@ func (c *dataCopy) putInPowerShell(paths []string) string {
 	var commands []string
 	folder, isRemote := c.source.(*Folder)
 	if isRemote {
-		asText := "bash -o pipefail -c " + shellWord(c.tarLine(folder, paths)+" | base64")
+		asText := "bash -o pipefail -c " + shellword.Quote(c.tarLine(folder, paths)+" | base64")
 		commands = []string{
 			"$old = New-Item -Type Directory -Path ([IO.Path]::GetTempPath()) -Name (New-Guid); " +
 				"$text = ssh " + loginOf(folder) + " " + powerShellWord(asText),

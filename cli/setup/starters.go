@@ -2,9 +2,10 @@ package setup
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/botnode/botnode/internal/base/shellword"
 )
 
 // This file reads what pm2 and systemd know of the bot, and says how to keep them from starting it.
@@ -70,7 +71,7 @@ func entryName(id, folder, name string) string { return id + ":" + folder + ":" 
 
 // notBotHint completes a refusal because of an entry.
 func notBotHint(id, folder, name string) string {
-	return "if that isn't the bot, add --not-bot " + shellWord(entryName(id, folder, name))
+	return "if that isn't the bot, add --not-bot " + shellword.Quote(entryName(id, folder, name))
 }
 
 // without returns what is left if the entries that notBots names are other programs, and the names that it has met.
@@ -147,7 +148,7 @@ func (o *oldBot) cureOf(s starter, keep bool) string {
 		commands = []string{"pm2 save --force"}
 	}
 	if s.pm2Home != "" {
-		commands = slices.Insert(commands, 0, "export PM2_HOME="+shellWord(s.pm2Home))
+		commands = slices.Insert(commands, 0, "export PM2_HOME="+shellword.Quote(s.pm2Home))
 	}
 	return fmt.Sprintf("log in there as %s, and run: %s", s.user, strings.Join(commands, " && "))
 }
@@ -167,21 +168,10 @@ func (r rival) cure() string {
 	return "stop it there, also for the next boot; `systemctl status " + r.pid + "` shows what has started it"
 }
 
-// plainWord matches a word that a shell leaves as it is.
-var plainWord = regexp.MustCompile(`^[\w@:./-]+$`)
-
-// shellWord makes a text one word of a command that the user is to type.
-func shellWord(text string) string {
-	if plainWord.MatchString(text) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
-}
-
-// operand is shellWord for the last word of a command, which must not be taken for an option.
+// operand is shellword.Quote for the last word of a command, which must not be taken for an option.
 func operand(text string) string {
 	if strings.HasPrefix(text, "-") {
-		return "-- " + shellWord(text)
+		return "-- " + shellword.Quote(text)
 	}
-	return shellWord(text)
+	return shellword.Quote(text)
 }

@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/botnode/botnode/deploy"
+	"github.com/botnode/botnode/internal/base/shellword"
 	"github.com/botnode/botnode/internal/hosts/instance"
 )
 
@@ -47,7 +48,7 @@ func (c *record) changesFrom(old *record) (changes []string) {
 		changes = append(changes, "the address "+c.Addr)
 	}
 	if !slices.Equal(c.Command, old.Command) {
-		changes = append(changes, "the command `"+strings.Join(c.Command, " ")+"`")
+		changes = append(changes, "the command `"+shellword.Join(c.Command)+"`")
 	}
 	names := slices.Concat(slices.Collect(maps.Keys(c.Settings)), slices.Collect(maps.Keys(old.Settings)))
 	slices.Sort(names)

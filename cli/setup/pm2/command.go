@@ -13,6 +13,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
+	"github.com/botnode/botnode/internal/base/shellword"
 	"github.com/botnode/botnode/internal/input/configfile"
 )
 
@@ -131,10 +132,7 @@ func (at *place) command(s settings, a *App) (command []string, err error) {
 	if at.cwd == "." {
 		return command, nil
 	}
-	for i, word := range command {
-		command[i] = quoted(word)
-	}
-	return []string{"sh", "-c", "cd " + quoted(at.cwd) + " && exec " + strings.Join(command, " ")}, nil
+	return []string{"sh", "-c", "cd " + shellword.Quote(at.cwd) + " && exec " + shellword.Join(command)}, nil
 }
 
 func (at *place) commandOfScript(s settings, script string, args []string) ([]string, error) {
@@ -232,13 +230,6 @@ func words(value gjson.Result) (list []string) {
 		}
 	}
 	return list
-}
-
-func quoted(word string) string {
-	if plainLine.MatchString(word) && !strings.Contains(word, " ") {
-		return word
-	}
-	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
 // checkNoSecret keeps the variables out of a command, which is shown in the plan and written to the project file.
