@@ -114,6 +114,17 @@ func TestGrowReplaceAndShrink(t *testing.T) {
 	s.on(s.Servers[0], "! systemctl is-enabled --quiet botnode")
 }
 
+func TestMoveFromTheOnlyServerToANewOne(t *testing.T) {
+	longForm(t)
+	s := newSite(t, 2).withPythonBot()
+	s.run(0, s.firstSetup("root@a"+python))
+	s.counts()
+	s.run(0, "botnode setup --yes admin@b --remove a", "leave the cluster")
+	s.hasNodes("b")
+	s.Servers[0].PowerOff()
+	s.counts()
+}
+
 func TestAllMachinesAreWipedAndRestored(t *testing.T) {
 	longForm(t)
 	s := newSite(t, 3).withPythonBot()
