@@ -34,7 +34,7 @@ func boot(t *testing.T, script string) {
 	if *folder == "" {
 		t.Skip("`make test-live` runs it")
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), atMost)
+	ctx, cancel := context.WithTimeout(t.Context(), timeLeft(t))
 	defer cancel()
 	machine := emulate(ctx, t.TempDir(), script)
 	out, err := machine.StdoutPipe()
@@ -55,6 +55,16 @@ func boot(t *testing.T, script string) {
 		t.Errorf("the machine ended before its last check: %v", err)
 	}
 	t.Logf("the emulation took %.0f s of a core", machine.ProcessState.UserTime().Seconds())
+}
+
+// timeLeft returns how long a machine may run. It ends before go test's -timeout does, because that is a panic, which
+// would leave the emulator running.
+func timeLeft(t *testing.T) time.Duration {
+	deadline, ok := t.Deadline()
+	if !ok {
+		return atMost
+	}
+	return min(atMost, time.Until(deadline)-10*time.Second)
 }
 
 // follow reads what a check prints, up to its result.
