@@ -70,8 +70,9 @@ func (t *Txn) prepareCommit() (out shard.Outcome, first *predecessor, ok bool) {
 	if !t.queued && !d.enqueue(t) {
 		return out, nil, false
 	}
-	if blocker, _ := d.blocker(t); blocker != nil {
-		return out, &predecessor{txn: blocker, left: blocker.left}, false
+	t.awaits = d.blocker(t)
+	if t.awaits != nil {
+		return out, t.awaits, false
 	}
 	out = shard.Outcome{Again: t.afterConflict, End: t.end}
 	withLowerBounds := len(t.ranges) > 0 && d.rules() >= fsm.RulesRanges

@@ -249,18 +249,17 @@ func (d *Drafts) hasDependents(t *Txn) bool {
 	return false
 }
 
-// blocker returns a transaction that has to commit before t, and the key on which the two conflict. It returns nil if
-// there is no such transaction.
-func (d *Drafts) blocker(t *Txn) (*Txn, string) {
+// blocker returns a transaction that has to commit before t, or nil.
+func (d *Drafts) blocker(t *Txn) *predecessor {
 	for key := range t.queues {
 		q := d.queues[key]
 		for _, s := range slices.Backward(q.items[:q.index(t)]) {
 			if conflicting(s.txn, t, key) {
-				return s.txn, key
+				return &predecessor{txn: s.txn, key: key, left: s.txn.left}
 			}
 		}
 	}
-	return nil, ""
+	return nil
 }
 
 // drop takes a transaction out of the order, along with the transactions that have read its writes.

@@ -51,10 +51,14 @@ func (d *Drafts) dropApplied() {
 // predecessor is a transaction that has to commit before another one.
 type predecessor struct {
 	txn *Txn
+	key string // the key on which the two conflict
 	// left is txn.left as it was when txn was found. It is copied because txn may be enqueued again before the wait
 	// begins, behind the waiter. With the new channel, the two would wait for each other.
 	left <-chan struct{}
 }
+
+// isInPlace reports whether a predecessor still has the position in which it was found. p may be nil.
+func (p *predecessor) isInPlace() bool { return p != nil && p.txn.queued && p.txn.left == p.left }
 
 // await waits until first commits or leaves the order. If first has committed already, it also returns at the next
 // change of the state. It drops first from the order if first's handler has blocked others for too long, or if the wait

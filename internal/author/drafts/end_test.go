@@ -161,6 +161,35 @@ func TestWaitForACommitIsReportedAndBounded(t *testing.T) {
 	})
 }
 
+// A backlog waits behind one commit. Each of its transactions names that commit, and the node's handlers have to wait
+// while they all do so. That may not take much longer than it took to run the backlog's handlers.
+func TestBacklogReportsItsWaitQuickly(t *testing.T) {
+	l := newLedger(t)
+	l.m.Strict = false
+	began := time.Now()
+	backlog := make([]*Txn, 1000)
+	for i := range backlog {
+		_, _ = l.drafts.Handle(t.Context(), l.entry(), "h", func(kv *Txn) shard.Outcome {
+			backlog[i] = kv
+			_, err := kv.Increment("n", 1)
+			return shard.Outcome{Err: errors.Join(err, kv.Add("total", 1))}
+		})
+		backlog[i].prepareCommit()
+	}
+	handling := time.Since(began)
+
+	began = time.Now()
+	want := Wait{Key: "n", Handler: "h", Pos: backlog[0].entry.Pos, State: "committing"}
+	for _, kv := range backlog[1:] {
+		if got := kv.awaitedCommit(); got == nil || *got != want {
+			t.Fatalf("a transaction waits for %+v, want %+v", got, want)
+		}
+	}
+	if reporting := time.Since(began); reporting > 10*handling {
+		t.Errorf("the reports took %v, and the handlers %v", reporting, handling)
+	}
+}
+
 // Another handler keeps a key to itself, by one conflict after the other.
 func TestWaitForARerunIsReportedAndBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

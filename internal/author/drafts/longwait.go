@@ -55,19 +55,21 @@ func (w *longWait) end() {
 
 // awaitedCommit follows the chain of transactions that must commit before t, and describes the one at its head. The
 // transactions in between are waiting for that one too.
-func (t *Txn) awaitedCommit() (w *Wait) {
-	for t.queued {
-		first, key := t.d.blocker(t)
-		if first == nil {
-			break
-		}
-		t = first
-		w = &Wait{Key: key, Handler: t.handler, Pos: t.entry.Pos, State: t.state()}
-		if t.committing {
+//
+// It doesn't search the queues for the chain's links. All transactions of a backlog get here at about the same time,
+// and a thousand such searches would hold the drafts' mutex, and so stop every handler of the node, for many seconds.
+func (t *Txn) awaitedCommit() *Wait {
+	var head *predecessor
+	for next := t.awaits; next.isInPlace(); next = next.txn.awaits {
+		head = next
+		if head.txn.committing {
 			break
 		}
 	}
-	return w
+	if head == nil {
+		return nil
+	}
+	return &Wait{Key: head.key, Handler: head.txn.handler, Pos: head.txn.entry.Pos, State: head.txn.state()}
 }
 
 func (t *Txn) state() string {

@@ -17,6 +17,7 @@ type position struct {
 	since      time.Time
 	left       chan struct{}       // closed when the transaction leaves, or is committed
 	queues     map[string]struct{} // the keys whose queues it is in
+	awaits     *predecessor        // what its commit has last had to wait for, or nil
 
 	// retries is the entry's count of retries at the start of the commit. When an operator retries a dead letter, the
 	// handler becomes pending again for the same entry, and only this count shows the difference.
