@@ -24,7 +24,10 @@ type Network interface {
 type kernel struct{ net.Dialer }
 
 func (*kernel) Listen(network, addr string) (net.Listener, error) {
-	ln, err := net.Listen(network, addr) //nolint:noctx // binding doesn't block
+	config := net.ListenConfig{Control: limitRetransmission}
+	// Go would listen with Multipath TCP, for which Linux has no such limit. No node dials with it.
+	config.SetMultipathTCP(false)
+	ln, err := config.Listen(context.Background(), network, addr)
 	return rawio.WrapListener(ln), err
 }
 
