@@ -41,8 +41,8 @@ var (
 	diskFlag = flag.String("chaos.disks", "auto", "lab: each node has a disk that fails; none: the machine's; auto: "+
 		"the lab's where it can be had, and in long runs")
 	listFlag = flag.Bool("chaos.list", false, "print the schedules and run nothing")
-	logsFlag = flag.String("chaos.logs", "",
-		"folder for the logs of runs that fail (default: one in the system's temporary folder)")
+	logsFlag = flag.String("chaos.logs", os.Getenv("BOTNODE_LOGS"),
+		"folder for the logs of runs that fail (default: BOTNODE_LOGS, or else the system's temporary folder)")
 	overFlag = flag.Int("chaos.overlap", 4,
 		"how many of ten faults begin while another lasts; with 0 silences are those of one fault")
 	keepFlag  = flag.Bool("chaos.keep", false, "keep the logs of runs that don't fail, too")
@@ -160,6 +160,7 @@ func verdict(t *testing.T, r *run) *result {
 		t.Errorf("seed %d: %d violations; again: %s", r.o.seed, n, again(t, r.o))
 	}
 	if t.Failed() || *keepFlag {
+		r.cluster.Must(os.MkdirAll(cmp.Or(*logsFlag, os.TempDir()), 0o700))
 		dir, err := os.MkdirTemp(*logsFlag, fmt.Sprintf("seed-%d-", r.o.seed))
 		r.cluster.Must(err)
 		r.cluster.Must(r.cluster.keep(dir))
