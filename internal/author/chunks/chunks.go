@@ -3,6 +3,7 @@
 package chunks
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -118,6 +119,9 @@ func (a *answer) read(n Node, bot string) error {
 
 // add records a chunk or a rate limit, if it belongs to this request.
 func (a *answer) add(e *fsm.Entry) error {
+	if !bytes.Contains(e.Raw, []byte(a.nonce)) {
+		return nil // each waiting request sees the chunks of all others, and a search costs far less than decoding them
+	}
 	var chunk struct {
 		RetryAfter float64 `json:"retry_after"`
 		Meta       struct {

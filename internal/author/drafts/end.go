@@ -65,7 +65,6 @@ func (p *predecessor) isInPlace() bool { return p != nil && p.txn.queued && p.tx
 // is overdue.
 func (d *Drafts) await(ctx context.Context, first *predecessor, changed, overdue <-chan struct{}) error {
 	t := first.txn
-	left := first.left
 	d.mu.Lock()
 	if !t.committed {
 		changed = nil // changes of the state don't concern an uncommitted transaction
@@ -78,22 +77,38 @@ func (d *Drafts) await(ctx context.Context, first *predecessor, changed, overdue
 	}
 	d.mu.Unlock()
 	select {
-	case <-left:
+	case <-first.left:
 	case <-changed:
 	case <-limit:
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		if t.running && t.left == left {
-			d.drop(t)
+		if t.running && first.isInPlace() {
+			d.dropSlow(first)
 		}
 	case <-overdue:
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		if t.left == left {
+		if first.isInPlace() {
 			d.drop(t)
 		}
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
 	return nil
+}
+
+// dropSlow drops a predecessor whose handler has blocked others for too long, and all such handlers before it in the
+// key's queue. If they were dropped one by one, all waiters would wake and search the queue for each of them.
+func (d *Drafts) dropSlow(last *predecessor) {
+	q := d.queues[last.key]
+	slow := []*Txn{last.txn}
+	now := d.now()
+	for _, earlier := range q.items[:q.index(last.txn)] {
+		if t := earlier.txn; t.running && now.Sub(t.since) >= t.blockLimit() {
+			slow = append(slow, t)
+		}
+	}
+	for _, t := range slow {
+		d.drop(t)
+	}
 }

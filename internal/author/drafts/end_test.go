@@ -190,6 +190,36 @@ func TestBacklogReportsItsWaitQuickly(t *testing.T) {
 	}
 }
 
+// Several handlers have read a key and hang, behind a commit that is under way. A writer wakes once for all of them.
+func TestSlowReadersAreDroppedTogether(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := newLedger(t)
+		_, head := l.increment(l.entry())
+		mustSettle(t, head)
+		readers := []*Txn{l.kv(), l.kv(), l.kv()}
+		const patient = 1 // this one is the rerun of a slow handler, and so has more time
+		readers[patient].wasted = time.Minute
+		for _, kv := range readers {
+			if _, err := kv.Get("n"); err != nil || kv.BeforeRequest() != nil {
+				t.Fatal("a reader can't send its request")
+			}
+		}
+		writer := l.kv()
+		if err := writer.Add("n", 1); err != nil || !writer.finish() {
+			t.Fatal("the writer can't finish")
+		}
+		_, first, _ := writer.prepareCommit()
+		if err := l.drafts.await(t.Context(), first, nil, nil); err != nil {
+			t.Fatal(err)
+		}
+		for i, kv := range readers {
+			if want := i == patient; kv.queued != want {
+				t.Errorf("reader %d is queued: %v, want %v", i, kv.queued, want)
+			}
+		}
+	})
+}
+
 // Another handler keeps a key to itself, by one conflict after the other.
 func TestWaitForARerunIsReportedAndBounded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
