@@ -336,6 +336,15 @@ func TestAnUpgradeHoldsTheRulesUntilItIsFinalized(t *testing.T) {
 	}
 }
 
+func TestPlanShowsTheCommandWithItsQuotes(t *testing.T) {
+	f := world("", "a")
+	f.request.Command = []string{"sh", "-c", "exec node bot.js"}
+	const want = "runs `sh -c 'exec node bot.js'`"
+	if text := makePlan(f).steps[0].text; !strings.HasSuffix(text, want) {
+		t.Errorf("the first step is %q, want it to end with %q", text, want)
+	}
+}
+
 func TestOnlyANewClusterGetsDailyBackups(t *testing.T) {
 	declined := world("", "a")
 	declined.known.NodeSettings = map[string]string{dailyVariable: "false"}

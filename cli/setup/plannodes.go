@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/base/shellword"
 	"github.com/botnode/botnode/internal/hosts/ssh"
 )
 
@@ -114,7 +115,7 @@ func (p *planner) planInstall(m *machine) {
 		return
 	}
 	p.add(s, "install botnode %s on %s, as a service that runs `%s`", s.record.Version, m.host,
-		strings.Join(p.plannedCommand(), " "))
+		shellword.Join(p.plannedCommand()))
 }
 
 // planDrops handles the members that no wanted host has. It drops those that are gone, and returns the hosts of those
