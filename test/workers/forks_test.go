@@ -251,7 +251,9 @@ func (b *forkBot) stop() {
 	b.end(syscall.SIGTERM, "joe")
 	b.Must(b.calls.has("ended", last.pid))
 	for line := range strings.Lines(b.Nodes["joe"].Proc.Log()) {
-		if strings.Contains(line, "botnode: ") || strings.Contains(line, "Traceback") {
+		// That events have waited for a start is no warning. They are meant to, and nextcord's takes about a second.
+		isWarning := strings.Contains(line, "botnode: ") && !strings.Contains(line, "botnode: events waited ")
+		if isWarning || strings.Contains(line, "Traceback") {
 			b.T.Errorf("the log has a warning of the add-on, or an exception: %s", line)
 		}
 	}
