@@ -1,3 +1,5 @@
+//go:build linux
+
 // Command laptop runs a lab of package sshlab until it is interrupted, to try `botnode setup` and the commands after it
 // by hand. Run it as root, from the repository's root:
 //

@@ -1,3 +1,5 @@
+//go:build linux
+
 // Package sshlab is a laptop and a few servers on one machine, for tests of what botnode does through ssh.
 //
 // The servers are called a, b, c and so on. Each runs the system's sshd in namespaces of its own, with its own /etc,
