@@ -17,6 +17,11 @@ const scenarioSeeds = 100
 func TestScenarios(t *testing.T) {
 	for name, o := range scenarios() {
 		t.Run(name, func(t *testing.T) {
+			if *only != 0 {
+				o.Seed = *only
+				replay(t, o)
+				return
+			}
 			n := max(scenarioSeeds, *seeds/80)
 			if testing.Short() || raceEnabled {
 				n /= 3
