@@ -142,7 +142,7 @@ func TestClientLearnsThatTheCommandReadsNoMore(t *testing.T) {
 
 func TestInputStaysOpenUntilItsRestIsTaken(t *testing.T) {
 	if testing.Short() {
-		t.Skip("the deadline of a pipe takes two real seconds")
+		t.Skip("long form: the deadline of a pipe takes two real seconds")
 	}
 	b := newBedWithStreams(t)
 	c := b.start(script)

@@ -190,7 +190,8 @@ func onlyIf(condition bool, text string) string {
 	return ""
 }
 
-// quoted joins words to a part of a shell's command line.
+// quoted joins words to a part of a shell's command line. shellword.Join would leave `name==1.0` without quotes. The
+// commands are hashed into the name of an install's folder, so each node would then install its packages again.
 func quoted(words ...string) string {
 	var parts []string
 	for _, word := range words {
