@@ -64,6 +64,7 @@ func (o *Owner) drop() {
 	if o.conn.phase == Idle {
 		return
 	}
+	o.keepPermitIfUnanswered(&o.conn)
 	o.emit(Drop{Conn: o.conn.id, End: o.view.Retired})
 	o.reset()
 }

@@ -107,9 +107,15 @@ func dropBefore(asks []permitRequest, t Time) []permitRequest {
 	return asks
 }
 
-// releasePermit gives back the permit that the view shows. If the permit's connection was dropped before Discord
-// answered, the IDENTIFY may still be in flight. Then the permit isn't given back, and the leader clears it after a
-// timeout.
+// keepPermitIfUnanswered is called before a connection is dropped. An IDENTIFY that Discord hasn't answered may still
+// be in flight, even after an op 7. So its permit isn't given back, and the leader clears it after a timeout.
+func (o *Owner) keepPermitIfUnanswered(c *conn) {
+	if c.phase == Identifying && !c.readyPending {
+		o.abandonedAsk = o.usedAsk
+	}
+}
+
+// releasePermit gives back the permit that the view shows, unless keepPermitIfUnanswered has kept it.
 func (o *Owner) releasePermit() {
 	p := o.view.Permit
 	if o.permitRelease != nil || p.Ask == o.abandonedAsk {

@@ -280,6 +280,8 @@ func TestOwnerReturnsItsPermitWithTheAnswer(t *testing.T) {
 		"READY":  {func(b *ownerBench) Input { return ReadyRead{Conn: b.conn(), SID: "new", S: 1} }, "Ready ReleasePermit"},
 		"op 9":   {func(b *ownerBench) Input { return Invalidated{Conn: b.conn()} }, "Drop ReleasePermit"},
 		"closed": {func(b *ownerBench) Input { return Closed{Conn: b.conn()} }, "ReleasePermit Dial()"},
+		// Discord may have sent op 7 before the IDENTIFY came.
+		"op 7": {func(b *ownerBench) Input { return ReconnectAsked{Conn: b.conn()} }, "Drop Dial()"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newOwnerBench(t)

@@ -77,9 +77,7 @@ func (o *Owner) successorIsGapless() bool { return o.next.gapless }
 func (o *Owner) planSuccessor(now Time) {
 	n := &o.next
 	if n.phase != Idle && o.successorObsolete() {
-		if n.phase == Identifying {
-			o.abandonedAsk = o.usedAsk // the IDENTIFY may still reach Discord, so its permit isn't given back early
-		}
+		o.keepPermitIfUnanswered(&n.conn)
 		o.dropSuccessor(now, false)
 	}
 	switch n.phase {
@@ -184,6 +182,7 @@ func (o *Owner) stepSuccessor(now Time, in Input) bool {
 		if in.Conn != n.id {
 			return false
 		}
+		o.keepPermitIfUnanswered(&n.conn)
 		o.dropSuccessor(now, true)
 	case Closed:
 		if in.Conn != n.id {

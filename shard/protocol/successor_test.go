@@ -180,9 +180,16 @@ func TestSuccessorIsLeft(t *testing.T) {
 // TestSuccessorIsLeftBeforeItsAnswer: its IDENTIFY may be on its way still, so the permit isn't
 // given back: the next one of the key would come too soon.
 func TestSuccessorIsLeftBeforeItsAnswer(t *testing.T) {
-	b := identifyingBench(t)
-	b.want(b.apply(func(v *View) { v.Successor = fsm.ShardKey{} }), "Drop")
-	b.want(b.step(Tick{}), "")
+	t.Run("called off", func(t *testing.T) {
+		b := identifyingBench(t)
+		b.want(b.apply(func(v *View) { v.Successor = fsm.ShardKey{} }), "Drop")
+		b.want(b.step(Tick{}), "")
+	})
+	t.Run("op 7", func(t *testing.T) {
+		b := identifyingBench(t)
+		b.want(b.step(ReconnectAsked{Conn: b.next()}), "Drop")
+		b.want(b.step(Tick{}), "")
+	})
 }
 
 // TestSuccessorInDoubtIsNotEnded: once it was proposed its session may be the shard's.

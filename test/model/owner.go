@@ -104,7 +104,7 @@ func (n *node) perform(b *ownerBox, a protocol.Action, decided Time) {
 	case protocol.Drop:
 		if c := b.conns[a.Conn]; c != nil {
 			if a.End && c.sess != nil {
-				n.s.oracle.closes(n, c.sess)
+				n.s.oracle.closes(n, c.sess, decided)
 				c.sess.ended = true
 			}
 			c.drop()

@@ -206,7 +206,13 @@ func (o *oracle) judgeOwed(sid string, w uint64, pre observation) {
 }
 
 // closes checks that an owner never ends the session that is in force for its shard (I2).
-func (o *oracle) closes(n *node, x *session) {
+//
+// A restore may bring back a session that was replaced since the backup. An owner that decides before it has applied
+// the restore can't know that. The outcome is the same as if it had ended the session just before the restore.
+func (o *oracle) closes(n *node, x *session, decided Time) {
+	if n.generation() != o.m.generation() || decided < o.renewed {
+		return
+	}
 	o.m.View(func(_ uint64, s *fsm.State) {
 		b := s.Bot(botName)
 		if sh, ok := b.Shard(o.s.key(x.k)); ok && sh.SID == x.id {
