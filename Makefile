@@ -37,11 +37,11 @@ test-long:
 
 # The packages whose concurrency matters most, without those that start no goroutine and take long. The slowest
 # come first.
-RACED = ./proxy/... ./shard/... ./consensus ./consensus/forward ./discord/gateway/... ./discord/rest/... \
-	./internal/... ./transport/... ./membership/... ./worker/controller
+RACED = ./shard/... ./internal/author/drafts ./consensus ./consensus/forward ./discord/gateway/... ./discord/rest/... \
+	./transport/... ./membership/... ./worker/controller
 # test-race-all adds those that take longer.
-test-race-all: RACED += ./node/... . ./admin/... ./worker/... ./fsm/... ./cache/... ./consensus/... ./discord/... \
-	./replica/... ./trust/...
+test-race-all: RACED += ./proxy/... ./node/... . ./admin/... ./worker/... ./fsm/... ./cache/... ./consensus/... \
+	./discord/... ./internal/... ./replica/... ./trust/...
 SERIAL = /(shard/protocol|internal/input/kvjson|internal/testkit/layout|internal/author/crontab)$$
 
 # A race's report needs no data for debuggers.
@@ -77,10 +77,18 @@ bench:
 test-clients:
 	tools/clients
 
+# The worker tests whose short forms take too long for each push. .ci/release runs their long forms.
+SLOW = DeployEndsOnOneReleaseWhenNodesAreKilled DeployThatFailsLosesOnlyWhatItInterrupts Migration \
+	NoWorseWithADatabase RunLeavesASilentNode SlowStartFailsNoInteraction SpreadBot
+
+# The pattern for -run or -skip that matches exactly the tests in a list.
+pattern = "^Test($$(echo $(1) | tr ' ' '|'))$$"
+
 # Bots in discord.js and discord.py that the nodes run, stopped in each way once. Needs root.
 test-workers:
-	test/workers/run -short -parallel 3
+	test/workers/run -short -parallel 3 -skip $(call pattern,$(SLOW))
 	NODE_PATH=$(CURDIR)/test/clients/discordjs/node_modules go test -count=1 ./cli/demo -run 'WorkerDemo$$'
+	@echo "Not run here, but by test/workers/run -short: $(SLOW)"
 	@echo "Not run here, since it compiles for minutes: the bots with better-sqlite3 (docs/benchmarks.md)"
 
 # The tests that assert bounds of time, or do more, if -times is above 1. Needs a quiet machine.
@@ -89,7 +97,7 @@ TIMED = Commands CostOfRunningOnce DeployOfOneFileIsQuick FilesOverhead Overhead
 	FailedRequestsFareNoWorseThanWithTheLibraryAlone FilesFollowTheBot SlowStartFailsNoInteraction \
 	NoWorseWithADatabase NoWorseThanAPlainSupervisor
 test-workers-timed:
-	test/workers/run -v -parallel 1 -times 3 -timeout 230m -run "^Test($$(echo $(TIMED) | tr ' ' '|'))$$"
+	test/workers/run -v -parallel 1 -times 3 -timeout 230m -run $(call pattern,$(TIMED))
 
 # All of them ten times, one test after the other, with the bounds of time. Needs a quiet machine.
 workers:
@@ -104,11 +112,13 @@ test-browser:
 test-browser-large:
 	cd test/browser && BOTNODE_LARGE=1 go test -count=1 -v -run TestLarge .
 
-# The tests that take minutes or gigabytes: a day of stories, a backlog of a million messages, and 100,000 timers.
+# The tests that take minutes or gigabytes: a day of stories, a backlog of a million messages, 100,000 timers, and the
+# scenarios that have larger loads with -rounds.
 test-large:
 	go test ./internal/diagnostics/story -count=1 -v -run ADay -day
 	go test ./test/integration -count=1 -v -run TestBacklogHasABound -backlog
 	go test ./test/scenario/author -count=1 -v -run 'AnHour|Winner' -full
+	go test ./test/scenario -count=1 -v -timeout 20m -run 'BotGetsMoreShards|CountersAreExact|PeopleGoBefore' -rounds 1
 
 # Each guard of the table in test/guards is taken out of the code: its test must fail
 # (docs/testing.md). `go test ./test/guards -run TestGuards/fencing -v` runs one area.

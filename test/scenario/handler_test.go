@@ -92,6 +92,9 @@ func TestHandlerKillsItsProcess(t *testing.T) {
 // TestDeadLettersFillTheBacklog: what handlers give up has a part in the bound, until an
 // operator has them try it again.
 func TestDeadLettersFillTheBacklog(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long form: handlers give up 15,000 messages")
+	}
 	run(t, func(t *testing.T) {
 		const messages = 15_000
 		c := newCluster(t, testcluster.BacklogOptions())

@@ -17,6 +17,9 @@ import (
 // the sessions what happens up to 3 s apart; and once more with kill -9 of the owner in the
 // middle. No ping is lost or answered twice, and the caches are as Discord's truth.
 func TestSessionsSucceedEachOther(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long form: TestBotGetsMoreShards also replaces sessions under load and kills")
+	}
 	run(t, func(t *testing.T) {
 		o := testcluster.Options(3)
 		o.SessionLag, o.ReplayBuffer = 3*time.Second, -1
