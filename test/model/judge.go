@@ -182,9 +182,9 @@ func (o *oracle) ackOf(n *node, x *run) ackKey {
 }
 
 func (o *oracle) ackOfEntry(n *node, gen uint64, e *fsm.Entry, handler string) ackKey {
-	// Each attempt is another runner's, or follows from a failure.
+	// Each attempt is another runner's, unless it follows from a failure, or from a Yield that found no other owner.
 	moves := int(e.Attempts)
-	for _, attempt := range o.failed[tryKey{gen, e.Pos, e.Retries}] {
+	for _, attempt := range o.stayed[tryKey{gen, e.Pos, e.Retries}] {
 		if attempt <= e.Attempts {
 			moves--
 		}

@@ -25,7 +25,7 @@ type oracle struct {
 	peak                map[string]int64 // the highest sequence ever committed of a session
 	starts              map[startKey]int
 	acked               map[ackKey]bool
-	failed              map[tryKey][]uint32 // the attempts that a failure led to
+	stayed              map[tryKey][]uint32 // the attempts that were counted while the entry kept its runner
 	anew                map[tryKey]uint32   // the retry since which an entry has been pending
 	excused             map[startKey]bool
 	lastRuns            map[lastRunKey]lastRun
@@ -107,7 +107,7 @@ func newOracle(s *Sim) *oracle {
 		s: s, expectedState: newExpectedState(), digests: make(map[int]fsm.Digest), wrote: make(map[uint32]Time),
 		late: make(map[uint32]bool),
 		peak: make(map[string]int64), starts: make(map[startKey]int), acked: make(map[ackKey]bool),
-		failed: make(map[tryKey][]uint32), anew: make(map[tryKey]uint32), excused: make(map[startKey]bool),
+		stayed: make(map[tryKey][]uint32), anew: make(map[tryKey]uint32), excused: make(map[startKey]bool),
 		lastRuns: make(map[lastRunKey]lastRun), began: make(map[startKey]bool),
 		moved: make(map[uint64]Time), commits: make(map[uint64][]commit), epochs: make(map[epochKey]uint64),
 	}
@@ -223,6 +223,8 @@ func subject(c fsm.Command) (k fsm.ShardKey, pos uint64, ok bool) {
 		return c.Shard, c.Pos, true
 	case *fsm.Fail:
 		return c.Shard, c.Pos, true
+	case *fsm.Yield:
+		return c.Shard, c.Pos, true
 	}
 	return k, 0, false
 }
@@ -301,7 +303,7 @@ func (o *oracle) judge(c command, pre, post observation) {
 		for _, e := range o.changes.Altered { // other handlers want it still
 			now := tryKey{post.gen, e.Pos, e.Retries}
 			before := tryKey{post.gen, e.Pos, e.Retries - 1}
-			o.failed[now] = o.failed[before]
+			o.stayed[now] = o.stayed[before]
 			o.anew[now] = o.anew[before]
 		}
 		for _, e := range o.changes.Added {
@@ -312,7 +314,12 @@ func (o *oracle) judge(c command, pre, post observation) {
 			s.fail("I3", "a Fail of %s took effect on entry %d", cmd.Runner, cmd.Pos)
 		} else if !cmd.Alone {
 			k := tryKey{o.m.generation(), cmd.Pos, cmd.Retries}
-			o.failed[k] = append(o.failed[k], cmd.Attempts+1)
+			o.stayed[k] = append(o.stayed[k], cmd.Attempts+1)
+		}
+	case *fsm.Yield:
+		if post.entry.Runner == cmd.Runner {
+			k := tryKey{post.gen, cmd.Pos, cmd.Retries}
+			o.stayed[k] = append(o.stayed[k], cmd.Attempts+1)
 		}
 	}
 	s.stats.Gaps += int(post.gaps - pre.gaps)
