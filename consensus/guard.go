@@ -192,6 +192,24 @@ func (l *guardedLog) DeleteRange(lo, hi uint64) error {
 		return l.guard.fail("delete",
 			fmt.Errorf("%w: conflict at index %d, applied index is %d", ErrContradicted, lo, l.applied()))
 	}
+	for first > 0 && lo <= first && hi >= first+maxDeleted {
+		lo = first + maxDeleted
+		if err := l.delete(first, lo-1); err != nil {
+			return err
+		}
+		if first, err = l.FirstIndex(); err != nil {
+			return err
+		}
+	}
+	return l.delete(lo, hi)
+}
+
+// maxDeleted is how many entries one write deletes from the start of the log. raft-boltdb reads each entry that it
+// deletes. So a whole compaction in one write would hold up the appends, and could pass the guard's limit on a disk
+// that works.
+const maxDeleted = 4096
+
+func (l *guardedLog) delete(lo, hi uint64) error {
 	return l.guard.write("delete", func() error { return l.inner.DeleteRange(lo, hi) })
 }
 

@@ -152,6 +152,40 @@ func TestGuardEndsAHungWrite(t *testing.T) {
 	})
 }
 
+// slowDeletions is a log store that takes its time for each entry that it deletes.
+type slowDeletions struct {
+	raft.LogStore
+	perEntry time.Duration
+}
+
+func (s slowDeletions) DeleteRange(lo, hi uint64) error {
+	time.Sleep(time.Duration(hi-lo+1) * s.perEntry) // on the virtual clock
+	return s.LogStore.DeleteRange(lo, hi)
+}
+
+// TestLongCompactionIsNoHungWrite deletes more entries than the store can delete within the guard's limit.
+func TestLongCompactionIsNoHungWrite(t *testing.T) {
+	const last = 3 * maxDeleted
+	for _, hi := range []uint64{maxDeleted, maxDeleted + 1, 2 * maxDeleted, last - 1, last} {
+		synctest.Test(t, func(t *testing.T) {
+			inner := &faultyLog{Memory: store.NewMemory()}
+			l, fatal := newGuarded(inner, 5*time.Second)
+			l.inner = slowDeletions{inner, time.Millisecond}
+			l.applied = func() uint64 { return last }
+			if err := errors.Join(l.StoreLogs(entries(1, last)), l.DeleteRange(1, hi)); err != nil || len(*fatal) > 0 {
+				t.Fatalf("up to %d: %v, fatal: %v", hi, err, *fatal)
+			}
+			want := hi + 1
+			if hi == last {
+				want = 0
+			}
+			if first, err := l.FirstIndex(); err != nil || first != want {
+				t.Errorf("up to %d: the log begins at %d, want %d: %v", hi, first, want, err)
+			}
+		})
+	}
+}
+
 func TestGuardedStable(t *testing.T) {
 	t.Parallel()
 	called := 0
