@@ -159,8 +159,7 @@ func (l *localLimiter) mergeBuckets(known []bucketReport, now time.Time) {
 	}
 }
 
-// changed reports the buckets used since a time. It omits lost requests, which the receiver would count
-// again with each report.
+// changed reports the buckets used since a time, for a follower. It omits lost requests, which only the leader counts.
 func (l *localLimiter) changed(since, now time.Time) []bucketReport {
 	var out []bucketReport
 	for _, b := range l.buckets {
@@ -174,7 +173,8 @@ func (l *localLimiter) changed(since, now time.Time) []bucketReport {
 	return out
 }
 
-// mergeReport merges another node's report of the bucket. For each count it keeps the value that leaves less room.
+// mergeReport merges another node's report of the bucket. For each count it keeps the value that leaves less room. It
+// adds nothing up, because the report may repeat what this node has itself reported when the other node was the leader.
 func (b *bucket) mergeReport(now time.Time, k bucketReport) {
 	for route, s := range k.Stops {
 		b.stop(route, stop{now.Add(s.For), s.Scope})
@@ -185,12 +185,34 @@ func (b *bucket) mergeReport(now time.Time, k bucketReport) {
 		b.newestAnswered = at
 	}
 	b.window.mergeReport(now, k)
-	b.refill.bound(k.Limit, k.Least, k.Most)
-	b.refill.noteWholeAt(now.Add(k.WholeIn))
-	b.refill.fewestLeft = 0
-	for range min(k.Unseen, k.Limit) {
-		b.refill.lost = append(b.refill.lost, now)
+	b.refill.forgetLostBefore(b.newestAnswered)
+	b.refill.mergeReport(now, k)
+}
+
+func (r *refill) mergeReport(now time.Time, k bucketReport) {
+	r.bound(k.Limit, k.Least, k.Most)
+	if wholeAt := now.Add(k.WholeIn); wholeAt.After(r.wholeAt) {
+		r.wholeAt = wholeAt
 	}
+	r.fewestLeft = 0
+	r.lost = mergeLost(r.lost, slices.Repeat([]time.Time{now}, max(min(k.Unseen, k.Limit), 0)))
+}
+
+// mergeLost merges two nodes' times of lost requests, taking them for the same requests. It pairs the times from the
+// latest backwards, and keeps the later time of each pair. The result is ascending, and reuses one of the arguments.
+func mergeLost(longer, shorter []time.Time) []time.Time {
+	if len(longer) < len(shorter) {
+		longer, shorter = shorter, longer
+	}
+	slices.SortFunc(longer, time.Time.Compare)
+	slices.SortFunc(shorter, time.Time.Compare)
+	paired := longer[len(longer)-len(shorter):]
+	for i, at := range shorter {
+		if at.After(paired[i]) {
+			paired[i] = at
+		}
+	}
+	return longer
 }
 
 // mergeReport merges another node's report into the window, as count does with an answer.
@@ -212,9 +234,10 @@ func (w *window) mergeReport(now time.Time, k bucketReport) {
 		w.remaining = min(w.remaining, k.Remaining)
 	}
 	w.length = max(w.length, k.Length)
-	for _, d := range k.Lost {
-		w.lost = append(w.lost, now.Add(d))
+	reported := make([]time.Time, len(k.Lost))
+	for i, d := range k.Lost {
+		reported[i] = now.Add(d)
 	}
-	slices.SortFunc(w.lost, time.Time.Compare)
+	w.lost = mergeLost(w.lost, reported)
 	w.roll(now)
 }

@@ -62,8 +62,13 @@ func (r *refill) count(now, sent time.Time, a Answer) {
 	}
 	least, most := a.refillTimeBounds()
 	r.bound(max(a.Limit, 1), least, most)
-	r.lost = slices.DeleteFunc(r.lost, func(by time.Time) bool { return by.Before(sent) })
+	r.forgetLostBefore(sent)
 	r.noteWholeAt(now.Add(a.ResetAfter + resetMargin))
+}
+
+// forgetLostBefore forgets the lost requests that an answer includes. Its request was sent no earlier than sent.
+func (r *refill) forgetLostBefore(sent time.Time) {
+	r.lost = slices.DeleteFunc(r.lost, func(by time.Time) bool { return by.Before(sent) })
 }
 
 // bound narrows the bounds of the time that one slot takes to come back. If the limit has changed, it replaces them.
