@@ -192,7 +192,9 @@ func (l *guardedLog) DeleteRange(lo, hi uint64) error {
 		return l.guard.fail("delete",
 			fmt.Errorf("%w: conflict at index %d, applied index is %d", ErrContradicted, lo, l.applied()))
 	}
-	for first > 0 && lo <= first && hi >= first+maxDeleted {
+	// A truncation has to be one write: a crash between two steps would leave a gap after the snapshot.
+	isCompaction := l.applied != nil && hi <= l.applied()
+	for isCompaction && first > 0 && hi >= first+maxDeleted {
 		lo = first + maxDeleted
 		if err := l.delete(first, lo-1); err != nil {
 			return err
@@ -204,7 +206,7 @@ func (l *guardedLog) DeleteRange(lo, hi uint64) error {
 	return l.delete(lo, hi)
 }
 
-// maxDeleted is how many entries one write deletes from the start of the log. raft-boltdb reads each entry that it
+// maxDeleted is how many entries one write deletes in a compaction of the log. raft-boltdb reads each entry that it
 // deletes. So a whole compaction in one write would hold up the appends, and could pass the guard's limit on a disk
 // that works.
 const maxDeleted = 4096

@@ -186,6 +186,29 @@ func TestLongCompactionIsNoHungWrite(t *testing.T) {
 	}
 }
 
+// TestTruncationIsOneWrite deletes a whole log of entries that were never committed.
+func TestTruncationIsOneWrite(t *testing.T) {
+	const snapshot, last = 10, 3 * maxDeleted
+	inner := &countedDeletions{LogStore: store.NewMemory()}
+	l, _ := newGuarded(nil, time.Minute)
+	l.inner = inner
+	l.applied = func() uint64 { return snapshot }
+	err := errors.Join(l.StoreLogs(entries(snapshot+1, last)), l.DeleteRange(snapshot+1, last))
+	if err != nil || inner.deletions != 1 {
+		t.Errorf("%d deletions: %v", inner.deletions, err)
+	}
+}
+
+type countedDeletions struct {
+	raft.LogStore
+	deletions int
+}
+
+func (c *countedDeletions) DeleteRange(lo, hi uint64) error {
+	c.deletions++
+	return c.LogStore.DeleteRange(lo, hi)
+}
+
 func TestGuardedStable(t *testing.T) {
 	t.Parallel()
 	called := 0

@@ -40,6 +40,9 @@ type bucket struct {
 	// newestAnswered is the latest time at which a request got its slot, among the requests that have their answer.
 	// That request wasn't sent before this time.
 	newestAnswered time.Time
+	// trustAfter is like mode.trustAfter, for this bucket alone. It is set when the lost requests that two nodes know of
+	// are merged, since they may be different requests after all.
+	trustAfter time.Time
 
 	queue      []*waiter // the requests that wait for a slot
 	overtakes  overtakes
@@ -87,7 +90,7 @@ func (b *bucket) available(now time.Time) int {
 
 // countsMayBeIncomplete reports whether another process may be using slots that this bucket doesn't know of.
 func (b *bucket) countsMayBeIncomplete() bool {
-	return b.mode.alone || b.newestAnswered.Before(b.mode.trustAfter)
+	return b.mode.alone || b.newestAnswered.Before(b.mode.trustAfter) || b.newestAnswered.Before(b.trustAfter)
 }
 
 // room is how many requests Discord would accept for certain.

@@ -186,6 +186,9 @@ func (b *bucket) mergeReport(now time.Time, k bucketReport) {
 	}
 	b.window.mergeReport(now, k)
 	b.refill.forgetLostBefore(b.newestAnswered)
+	if len(b.refill.lost) > 0 && k.Unseen > 0 {
+		b.trustAfter = now
+	}
 	b.refill.mergeReport(now, k)
 }
 

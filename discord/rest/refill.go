@@ -83,9 +83,9 @@ func (r *refill) bound(limit int, least, most time.Duration) {
 }
 
 // noteWholeAt records a time at which Discord has said that the bucket is whole. The lost requests are added to that
-// time.
+// time, as far as the bucket has slots for them.
 func (r *refill) noteWholeAt(at time.Time) {
-	at = at.Add(time.Duration(len(r.lost)) * r.maxPerSlot)
+	at = at.Add(time.Duration(min(len(r.lost), r.limit)) * r.maxPerSlot)
 	if at.After(r.wholeAt) {
 		r.wholeAt = at
 	}
