@@ -52,7 +52,8 @@ func scoreOf(questions []question, records []sim.InteractionRecord, outages []ou
 	return s
 }
 
-// Discord allows three seconds for a deferral, so no other test runs beside this one.
+// Discord allows three seconds for a deferral, so no other test runs beside this one, and its clusters run one after
+// the other: three at once overload two cores.
 func TestCommands(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long form: Discord's three seconds for a deferral need a quiet machine")
@@ -71,7 +72,6 @@ func TestCommands(t *testing.T) {
 }
 
 func testCommands(t *testing.T, o setup) {
-	t.Parallel()
 	c := newCluster(newSite(t, 4), o)
 	c.serving()
 	l := c.commands(20, "work")

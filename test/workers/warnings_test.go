@@ -9,19 +9,18 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-const standbyDatabase = "worker_standby_database"
-
 // A standby that has opened a database may take over with what it loaded long ago.
 func TestStandbyWithADatabaseDrawsAWarning(t *testing.T) {
 	t.Parallel()
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		t.Parallel()
 		c := newBankWithStandby(t, command)
-		c.warns(standbyDatabase, "database", "standby_stateless=true")
+		c.warns("worker_standby_database", "database", "standby_stateless=true")
 	})
 }
 
-func TestStatelessStandbyDrawsNoWarningOfItsDatabase(t *testing.T) {
+// The bot's periodic job draws no warning either: it begins when the bot is ready, and so doesn't run in a standby.
+func TestStatelessStandbyDrawsNoWarning(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long form: a variant of TestStandbyWithADatabaseDrawsAWarning")
 	}
@@ -29,10 +28,8 @@ func TestStatelessStandbyDrawsNoWarningOfItsDatabase(t *testing.T) {
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		t.Parallel()
 		c := newBankWithStandby(t, command, "--standby-stateless")
-		c.warns("worker_standby_unsafe") // of the job that ends giveaways, which the flag doesn't excuse
-		if p := c.Problem("joe", standbyDatabase); p.Code != "" {
-			t.Errorf("the status has %+v", p)
-		}
+		c.serving()
+		c.Must(c.well()) // it fails if the status has any problem
 	})
 }
 
