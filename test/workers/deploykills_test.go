@@ -78,7 +78,9 @@ func testDeployWithKills(t *testing.T, flags []string) {
 	p, serving := newProject(t, append(flags, "--files", "data")...), "first"
 	p.deploy(serving)
 	p.serving()
-	l := p.numbered(10, "ping") // an answer with the version would be sent again if the next release repeats its event
+	// An answer with the version would be sent again if the next release repeats its event. At ten messages a second the
+	// bot would always be working on one, and the pace wouldn't let it catch up between these restarts.
+	l := p.numbered(50, "ping")
 	for round, choose := range victims {
 		for _, ph := range phases {
 			before, version := p.settled(), fmt.Sprint(ph.name, round)
