@@ -27,8 +27,18 @@ function record(kind, guild, ...details) {
 
 const isHeld = (name) => fs.existsSync(`${GATES}/hold-${name}.log`);
 
-async function pass(name) {
+// All who wait at one gate share a poll. Hundreds of commands that each polled would fill the machine's processors.
+const polls = new Map();
+
+async function poll(name) {
   while (isHeld(name)) await sleep(20);
+  polls.delete(name);
+}
+
+async function pass(name) {
+  if (!isHeld(name)) return;
+  if (!polls.has(name)) polls.set(name, poll(name));
+  await polls.get(name);
 }
 
 client.once(Events.ClientReady, async () => {
