@@ -99,13 +99,17 @@ client.on(Events.InteractionCreate, async (interaction) => {
   record('command', interaction.guild, version);
   if (interaction.commandName === 'broken') throw new SyntaxError('it has never worked');
   if (isHeld(`refusal-${interaction.commandName}`)) throw new Error('the service is down');
+  const waitsForService = isHeld('service');
   await pass('service');
   if (version.startsWith('silent')) await new Promise(() => {});
   if (version.startsWith('ignores')) return undefined;
   uses++;
   if (uses % 3 === 0 && version.startsWith('throws')) throw new TypeError('the new code is broken');
   if (uses % 3 === 0 && version.startsWith('catches')) console.error(new TypeError('the new code is broken'));
-  return interaction.reply('done');
+  // When the service is back, hundreds of commands answer at once. One that isn't deferred yet may then be too late.
+  return interaction.reply('done').catch((error) => {
+    if (!waitsForService || error.code !== UNKNOWN_INTERACTION) throw error;
+  });
 });
 client.on(Events.Error, (error) => {
   if (error instanceof RangeError || error.code === UNKNOWN_INTERACTION) throw error;
