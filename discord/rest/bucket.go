@@ -40,8 +40,8 @@ type bucket struct {
 	// newestAnswered is the latest time at which a request got its slot, among the requests that have their answer.
 	// That request wasn't sent before this time.
 	newestAnswered time.Time
-	// trustAfter is like mode.trustAfter, for this bucket alone. It is set when the lost requests that two nodes know of
-	// are merged, since they may be different requests after all.
+	// trustAfter is like mode.trustAfter, for this bucket alone. It is set when the lost requests that two nodes know
+	// of are merged, since they may be different requests after all.
 	trustAfter time.Time
 
 	queue      []*waiter // the requests that wait for a slot
