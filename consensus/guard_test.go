@@ -155,10 +155,12 @@ func TestGuardEndsAHungWrite(t *testing.T) {
 // slowDeletions is a log store that takes its time for each entry that it deletes.
 type slowDeletions struct {
 	raft.LogStore
-	perEntry time.Duration
+	perEntry  time.Duration
+	deletions int
 }
 
-func (s slowDeletions) DeleteRange(lo, hi uint64) error {
+func (s *slowDeletions) DeleteRange(lo, hi uint64) error {
+	s.deletions++
 	time.Sleep(time.Duration(hi-lo+1) * s.perEntry) // on the virtual clock
 	return s.LogStore.DeleteRange(lo, hi)
 }
@@ -170,7 +172,7 @@ func TestLongCompactionIsNoHungWrite(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			inner := &faultyLog{Memory: store.NewMemory()}
 			l, fatal := newGuarded(inner, 5*time.Second)
-			l.inner = slowDeletions{inner, time.Millisecond}
+			l.inner = &slowDeletions{LogStore: inner, perEntry: time.Millisecond}
 			l.applied = func() uint64 { return last }
 			if err := errors.Join(l.StoreLogs(entries(1, last)), l.DeleteRange(1, hi)); err != nil || len(*fatal) > 0 {
 				t.Fatalf("up to %d: %v, fatal: %v", hi, err, *fatal)
@@ -189,7 +191,7 @@ func TestLongCompactionIsNoHungWrite(t *testing.T) {
 // TestTruncationIsOneWrite deletes a whole log of entries that were never committed.
 func TestTruncationIsOneWrite(t *testing.T) {
 	const snapshot, last = 10, 3 * maxDeleted
-	inner := &countedDeletions{LogStore: store.NewMemory()}
+	inner := &slowDeletions{LogStore: store.NewMemory()}
 	l, _ := newGuarded(nil, time.Minute)
 	l.inner = inner
 	l.applied = func() uint64 { return snapshot }
@@ -197,16 +199,6 @@ func TestTruncationIsOneWrite(t *testing.T) {
 	if err != nil || inner.deletions != 1 {
 		t.Errorf("%d deletions: %v", inner.deletions, err)
 	}
-}
-
-type countedDeletions struct {
-	raft.LogStore
-	deletions int
-}
-
-func (c *countedDeletions) DeleteRange(lo, hi uint64) error {
-	c.deletions++
-	return c.LogStore.DeleteRange(lo, hi)
 }
 
 func TestGuardedStable(t *testing.T) {

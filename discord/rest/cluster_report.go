@@ -194,9 +194,7 @@ func (b *bucket) mergeReport(now time.Time, k bucketReport) {
 
 func (r *refill) mergeReport(now time.Time, k bucketReport) {
 	r.bound(k.Limit, k.Least, k.Most)
-	if wholeAt := now.Add(k.WholeIn); wholeAt.After(r.wholeAt) {
-		r.wholeAt = wholeAt
-	}
+	r.notWholeBefore(now.Add(k.WholeIn))
 	r.fewestLeft = 0
 	r.lost = mergeLost(r.lost, slices.Repeat([]time.Time{now}, max(min(k.Unseen, k.Limit), 0)))
 }

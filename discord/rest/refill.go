@@ -47,9 +47,7 @@ func (r *refill) wakeAt(n int) time.Time {
 
 // countLost records a request that Discord may have counted, no later than by.
 func (r *refill) countLost(by time.Time) {
-	if by.After(r.wholeAt) {
-		r.wholeAt = by
-	}
+	r.notWholeBefore(by)
 	r.wholeAt = r.wholeAt.Add(r.maxPerSlot)
 	r.lost = append(r.lost, by)
 	r.fewestLeft = 0
@@ -85,7 +83,11 @@ func (r *refill) bound(limit int, least, most time.Duration) {
 // noteWholeAt records a time at which Discord has said that the bucket is whole. The lost requests are added to that
 // time, as far as the bucket has slots for them.
 func (r *refill) noteWholeAt(at time.Time) {
-	at = at.Add(time.Duration(min(len(r.lost), r.limit)) * r.maxPerSlot)
+	r.notWholeBefore(at.Add(time.Duration(min(len(r.lost), r.limit)) * r.maxPerSlot))
+}
+
+// notWholeBefore postpones the time at which the bucket is whole, if that is before at.
+func (r *refill) notWholeBefore(at time.Time) {
 	if at.After(r.wholeAt) {
 		r.wholeAt = at
 	}
