@@ -203,6 +203,18 @@ func TestABackupsKeyIsFoundAfterARotation(t *testing.T) {
 	})
 }
 
+func TestBackupOnAServerIsNotOffTheMachines(t *testing.T) {
+	onCluster(t, func(t *testing.T, c cluster) {
+		c.found("--cluster-tls")
+		secrets := c.inProject(t)
+		secrets.Hosts = []string{"root@other", "root@localhost/2"}
+		c.saveHere("joe", secrets, api.OccasionDeploy)
+		if backups := c.Status().Backups; backups != nil && backups.OffMachinesMS != 0 {
+			t.Errorf("the backup counts as off the machines: %+v", backups)
+		}
+	})
+}
+
 // TestBackupsOnThisComputer: they are of use without the cluster, and in the cluster that takes its place.
 func TestBackupsOnThisComputer(t *testing.T) {
 	onCluster(t, func(t *testing.T, c cluster) {

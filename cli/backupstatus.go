@@ -11,6 +11,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/cli/setup"
+	"github.com/botnode/botnode/internal/hosts/tunnel"
 	"github.com/botnode/botnode/internal/storage/backupfile"
 )
 
@@ -50,8 +51,11 @@ func (d *doctor) backups(b *api.BackupStatus) {
 	d.record(d.a.style.dim("note"), check)
 }
 
-// noteDownload tells the cluster of a backup that this computer has saved, unless this may be the node's own machine.
+// noteDownload tells the cluster of a backup that this computer has saved, unless this may be a node's own machine.
 func (a *caller) noteDownload(ctx context.Context, client *api.Client, h backupfile.Header) {
+	if slices.ContainsFunc(a.target.hosts, func(n tunnel.Node) bool { return n.Host.IsLocalhost() }) {
+		return
+	}
 	if len(a.target.hosts) > 0 || isOtherMachine(ctx, a.target.url) {
 		setup.NoteDownload(ctx, client, h)
 	}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/hosts/project"
+	"github.com/botnode/botnode/internal/hosts/ssh"
 	"github.com/botnode/botnode/internal/storage/backupfile"
 	"github.com/botnode/botnode/internal/storage/durable"
 	"github.com/botnode/botnode/internal/storage/offsite"
@@ -76,7 +77,9 @@ func SaveBackup(
 	if err != nil {
 		return saved, err
 	}
-	NoteDownload(ctx, client, saved)
+	if !slices.ContainsFunc(secrets.Machines(), ssh.Host.IsLocalhost) {
+		NoteDownload(ctx, client, saved)
+	}
 	if occasion != api.OccasionBeforeRestore { // the oldest may be the one that is being restored
 		removeOldBackups(dir, saved.Cluster)
 	}

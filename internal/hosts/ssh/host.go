@@ -101,6 +101,14 @@ func (h Host) String() string {
 	return text
 }
 
+// IsLocalhost reports whether the host is this computer's own ssh server. Another port of localhost may lead to a
+// virtual machine.
+func (h Host) IsLocalhost() bool {
+	addr, err := netip.ParseAddr(h.Name)
+	isLoopback := strings.EqualFold(h.Name, "localhost") || (err == nil && addr.IsLoopback())
+	return isLoopback && (h.Port == 0 || h.Port == 22)
+}
+
 // Texts returns the hosts as ParseHosts reads them.
 func Texts(hosts []Host) []string {
 	texts := make([]string, 0, len(hosts))

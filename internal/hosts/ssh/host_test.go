@@ -51,3 +51,14 @@ func TestAnAcceptedHostIsPlainAndReadsBack(t *testing.T) {
 		}
 	}
 }
+
+func TestIsLocalhost(t *testing.T) {
+	for text, want := range map[string]bool{
+		"root@localhost": true, "LocalHost:22": true, "127.0.0.1": true, "[::1]": true,
+		"localhost:2222": false, "localhost.example.org": false, "root@192.0.2.1": false,
+	} {
+		if h, err := ParseHost(text); err != nil || h.IsLocalhost() != want {
+			t.Errorf("%s: want %v: %v", text, want, err)
+		}
+	}
+}
