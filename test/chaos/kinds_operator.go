@@ -97,10 +97,12 @@ func (r *run) forgetRequest(rng *rand.Rand) (api.ForgetRequest, error) {
 }
 
 // insist sends a request to one node after the other until it succeeds. If it never does, the text otherwise is
-// reported as a violation.
+// reported as a violation. The time limit counts from the end of the faults, since they may leave the cluster without a
+// majority for longer than that.
 func (r *run) insist(otherwise string, ask func(context.Context, *node) error) {
 	i := 0
-	err := wait.Try(healLimit, func() error {
+	untilFaultsEnd := max(time.Until(r.started.Add(r.o.length+r.o.idleTime)), 0)
+	err := wait.Try(untilFaultsEnd+healLimit, func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
 		i++
