@@ -28,7 +28,7 @@ var searchedGuards = []searchedGuard{
 	{"later/step-answer", "", 100, `/draw \d+ .*(answer is shown|0 follow-ups|0 answers)`},
 	{"restore/drafts", "-chaos.kinds op-restore-idle -chaos.overlap 0 -chaos.time 15s", 400, `not everything is handled`},
 	{"files/hold-request", "", 200, `started without|the file lacks it`},
-	{"workers/last-ack", "", 200, `though nothing has crashed`},
+	{"workers/last-ack", "", 100, `has begun twice`},
 	{"install/members", "-chaos.kinds op-forget-slow,member-demote,kill-unheard", 200, `members differ`},
 }
 
