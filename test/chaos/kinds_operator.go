@@ -79,7 +79,11 @@ func forget(r *run, f fault) (string, func(), error) {
 		return "", nil, err
 	}
 	var answer api.Forgotten
-	r.insist("a user is not forgotten", func(ctx context.Context, n *node) (err error) {
+	// An attempt may take all the time that there is. Each further attempt would queue another scan of the state, and
+	// wait behind the scans of the attempts before it.
+	ctx, cancel := context.WithTimeout(context.Background(), r.timeToHeal())
+	defer cancel()
+	r.insist("a user is not forgotten", func(_ context.Context, n *node) (err error) {
 		answer, err = n.client.Forget(ctx, request)
 		return err
 	})
@@ -97,12 +101,10 @@ func (r *run) forgetRequest(rng *rand.Rand) (api.ForgetRequest, error) {
 }
 
 // insist sends a request to one node after the other until it succeeds. If it never does, the text otherwise is
-// reported as a violation. The time limit counts from the end of the faults, since they may leave the cluster without a
-// majority for longer than that.
+// reported as a violation.
 func (r *run) insist(otherwise string, ask func(context.Context, *node) error) {
 	i := 0
-	untilFaultsEnd := max(time.Until(r.started.Add(r.o.length+r.o.idleTime)), 0)
-	err := wait.Try(untilFaultsEnd+healLimit, func() error {
+	err := wait.Try(r.timeToHeal(), func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
 		i++
@@ -111,6 +113,12 @@ func (r *run) insist(otherwise string, ask func(context.Context, *node) error) {
 	if err != nil {
 		r.violate("%s: %v", otherwise, err)
 	}
+}
+
+// timeToHeal returns the time that is left until the cluster must be well. healLimit counts from the end of the faults,
+// since they may leave the cluster without a majority for longer than that.
+func (r *run) timeToHeal() time.Duration {
+	return max(time.Until(r.started.Add(r.o.length+r.o.idleTime)), 0) + healLimit
 }
 
 // rotated waits until no node reports an unfinished rotation of the keys.
