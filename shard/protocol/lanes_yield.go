@@ -27,8 +27,8 @@ func (l *Lanes) Yields(now Time, s *fsm.State) (yields []*fsm.Yield) {
 	l.yieldAgain = nil
 	l.leftovers = slices.DeleteFunc(l.leftovers, func(j *job) bool {
 		e := j.entry
-		if e.Runner != l.Self || len(j.runs) == 0 || slices.ContainsFunc(j.runs, waitsBriefly) {
-			return true // the entry has moved, is finished, or stays here
+		if !l.mayPassOn(j) {
+			return true
 		}
 		busy := slices.ContainsFunc(j.runs, func(t *pendingRun) bool { return t.phase != waiting })
 		// An entry stays while a handler is at work on it, while it runs alone as the suspect of a crash or is about
@@ -44,12 +44,18 @@ func (l *Lanes) Yields(now Time, s *fsm.State) (yields []*fsm.Yield) {
 	return yields
 }
 
+// mayPassOn is false for an entry that has moved, is finished, or stays here.
+func (l *Lanes) mayPassOn(j *job) bool {
+	return len(j.runs) > 0 && !slices.ContainsFunc(j.runs, waitsBriefly) && j.entry.Runner == l.Self
+}
+
 // waitsBriefly reports whether a run is in a lane that isn't strict, and so waits for no run longer than SlowAfter.
 // Such a run isn't yielded. Every node keeps the same lanes, and the new owner has gone on without this run by now, or
 // may do so before the Yield arrives.
 func waitsBriefly(t *pendingRun) bool { return t.lane != nil && !t.lane.key.order.strict }
 
-// findLeftovers lists this node's entries in shards that have moved away.
+// findLeftovers lists this node's entries in shards that have moved away. It leaves out those that stay here, which may
+// be a whole backlog: while it sorts the list, the node begins no handler and applies no command.
 func (l *Lanes) findLeftovers(s *fsm.State) {
 	l.leftovers = nil
 	moved := func(sh fsm.Shard) bool { return sh.Owner != l.Self && sh.RunBy(l.Self) > 0 }
@@ -58,7 +64,7 @@ func (l *Lanes) findLeftovers(s *fsm.State) {
 		return
 	}
 	for _, j := range l.jobs {
-		if j.entry.Runner == l.Self && s.MayYield(j.entry) {
+		if l.mayPassOn(j) && s.MayYield(j.entry) {
 			l.leftovers = append(l.leftovers, j)
 		}
 	}

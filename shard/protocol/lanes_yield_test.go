@@ -54,6 +54,19 @@ func TestWhatWaitsFollowsItsShard(t *testing.T) {
 	}
 }
 
+func TestWhatStaysIsNoLeftover(t *testing.T) {
+	b, strict, _, _ := movedAway(t)
+	l := NewLanes(strict.Self) // in the default order
+	b.mirror(l)
+	b.m.View(func(_ uint64, s *fsm.State) {
+		strict.findLeftovers(s)
+		l.findLeftovers(s)
+	})
+	if len(strict.leftovers) != 2 || len(l.leftovers) != 0 {
+		t.Errorf("%d leftovers in a strict order, and %d in the default one", len(strict.leftovers), len(l.leftovers))
+	}
+}
+
 func TestYieldWhenTheShardHasComeBack(t *testing.T) {
 	b, l, first, yields := movedAway(t)
 	l.Passed(first)
