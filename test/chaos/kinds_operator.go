@@ -81,9 +81,10 @@ func forget(r *run, f fault) (string, func(), error) {
 	var answer api.Forgotten
 	// An attempt may take all the time that there is. Each further attempt would queue another scan of the state, and
 	// wait behind the scans of the attempts before it.
-	ctx, cancel := context.WithTimeout(context.Background(), r.timeToHeal())
+	limit := r.timeToHeal()
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	r.insist("a user is not forgotten", func(_ context.Context, n *node) (err error) {
+	r.insistFor(limit, "a user is not forgotten", func(_ context.Context, n *node) (err error) {
 		answer, err = n.client.Forget(ctx, request)
 		return err
 	})
@@ -103,8 +104,13 @@ func (r *run) forgetRequest(rng *rand.Rand) (api.ForgetRequest, error) {
 // insist sends a request to one node after the other until it succeeds. If it never does, the text otherwise is
 // reported as a violation.
 func (r *run) insist(otherwise string, ask func(context.Context, *node) error) {
+	r.insistFor(healLimit, otherwise, ask)
+}
+
+// insistFor is insist with another time limit.
+func (r *run) insistFor(limit time.Duration, otherwise string, ask func(context.Context, *node) error) {
 	i := 0
-	err := wait.Try(r.timeToHeal(), func() error {
+	err := wait.Try(limit, func() error {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
 		i++
