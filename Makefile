@@ -89,19 +89,25 @@ test-workers:
 	test/workers/run -short -parallel 3 -skip $(call pattern,$(SLOW))
 	NODE_PATH=$(CURDIR)/test/clients/discordjs/node_modules go test -count=1 ./cli/demo -run 'WorkerDemo$$'
 	@echo "Not run here, but by test/workers/run -short: $(SLOW)"
-	@echo "Not run here, since it compiles for minutes: the bots with better-sqlite3 (docs/benchmarks.md)"
+	@echo "Not run here, but by make test-workers-timed: the bots with better-sqlite3"
+
+# Only the long forms have the bots with better-sqlite3, since it may compile for minutes.
+BETTER_SQLITE = test/workers/sqlite/node_modules
+$(BETTER_SQLITE): test/workers/sqlite/package-lock.json
+	npm ci --prefix test/workers/sqlite --loglevel=error || { rm -rf $@; exit 1; }
+LONG_WORKERS = test/workers/run -v -parallel 1 -better-sqlite3 "$(CURDIR)/$(BETTER_SQLITE)"
 
 # The tests that assert bounds of time, or do more, if -times is above 1. Needs a quiet machine.
 TIMED = Commands CostOfRunningOnce DeployOfOneFileIsQuick FilesOverhead Overhead RestartAfterAKill \
 	RunLeavesASilentNode SpreadBot LongAbsence SpareWithoutNodeJS BusyBotCatchesUp TimersDontDelayTheFirstAnswer \
 	FailedRequestsFareNoWorseThanWithTheLibraryAlone FilesFollowTheBot SlowStartFailsNoInteraction \
 	NoWorseWithADatabase NoWorseThanAPlainSupervisor
-test-workers-timed:
-	test/workers/run -v -parallel 1 -times 3 -timeout 230m -run $(call pattern,$(TIMED))
+test-workers-timed: $(BETTER_SQLITE)
+	$(LONG_WORKERS) -times 3 -timeout 230m -run $(call pattern,$(TIMED))
 
 # All of them ten times, one test after the other, with the bounds of time. Needs a quiet machine.
-workers:
-	test/workers/run -v -parallel 1 -times 10 -timeout 120m
+workers: $(BETTER_SQLITE)
+	$(LONG_WORKERS) -times 10 -timeout 12h
 
 # The console in Chromium, on nodes that are killed under it. Skipped where no browser is.
 test-browser:
