@@ -21,7 +21,7 @@ const (
 
 func TestFilesOverhead(t *testing.T) {
 	if !long() {
-		t.Skip("long form: it measures, on a quiet machine; docs/benchmarks.md has the command")
+		t.Skip("long form: it measures, on a quiet machine; `make test-workers-timed` runs it")
 	}
 	if *betterSQLite == "" {
 		t.Skip(lacksSQLite)
@@ -53,7 +53,7 @@ func filesOverhead(t *testing.T, mib int, journal string) {
 	for range 3 {
 		outages = append(outages, replicated.interrupt(l, wipeNode))
 	}
-	l.finish()
+	replicated.finishAfterCrashes(l)
 	l.logSilences(outages)
 }
 
