@@ -3,12 +3,15 @@
 package workers
 
 import (
+	"net/http"
 	"path"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // requestKind is a command of testdata/failing.js and failing.py, and the simulator's bucket for its request.
@@ -100,6 +103,18 @@ func (x *botRun) failRequest(k requestKind, fault sim.Fault) (r requestResult) {
 	return r
 }
 
+// awaitWithdrawal waits until the node has deferred a command that is unanswered, and has withdrawn the deferral.
+// These requests would otherwise meet the failure that is meant for a later command.
+func (x *botRun) awaitWithdrawal(firstRequest int) {
+	x.T.Helper()
+	wait.Until(x.T, "the node has withdrawn its deferral", func() bool {
+		return slices.ContainsFunc(x.Sim.Ledger().RequestsFrom(firstRequest), func(r sim.Request) bool {
+			cameTooLate := r.Code == rest.CodeUnknownInteraction
+			return r.Method == http.MethodDelete || cameTooLate
+		})
+	})
+}
+
 // worseThan says how a result under botnode is worse than that of the library alone, or returns "".
 func (r requestResult) worseThan(alone requestResult, fault sim.Fault, k requestKind) string {
 	isCut := fault.Kind == "rest_cut"
@@ -142,9 +157,13 @@ func TestFailedRequestsFareNoWorseThanWithTheLibraryAlone(t *testing.T) {
 					continue
 				}
 				alone := plain.failRequest(k, f.fault)
+				firstRequest := len(worker.Sim.Ledger().Requests())
 				got := worker.failRequest(k, f.fault)
 				if worse := got.worseThan(alone, f.fault, k); worse != "" {
 					t.Errorf("%s, %s: %s: %+v; alone %+v", k.command, f.name, worse, got, alone)
+				}
+				if k.command == "reply" && got.shown == 0 {
+					worker.awaitWithdrawal(firstRequest)
 				}
 			}
 		}
