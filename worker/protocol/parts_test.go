@@ -236,6 +236,26 @@ func TestFindingsKeepTheFirstOfEachKind(t *testing.T) {
 	}
 }
 
+func TestDatabaseDrawsAWarningOnlyInAWaitingStandbyWithState(t *testing.T) {
+	for name, tc := range map[string]struct {
+		standby, hasServed bool
+		settings           link.Settings
+		want               bool
+	}{
+		"a waiting standby":             {standby: true, want: true},
+		"no standby":                    {},
+		"a standby that has taken over": {standby: true, hasServed: true},
+		"a stateless standby":           {standby: true, settings: link.Settings{StandbyStateless: true}},
+		"a standby with an overlap":     {standby: true, settings: link.Settings{Overlap: true}},
+	} {
+		c := WorkerCopy{Standby: tc.standby, settings: tc.settings}
+		c.status.hasServed = tc.hasServed
+		if got := c.warnsOfDatabase(); got != tc.want {
+			t.Errorf("%s: %v, want %v", name, got, tc.want)
+		}
+	}
+}
+
 func TestPartsLeaveRoomForThoseThatServe(t *testing.T) {
 	part, err := fsm.NewShardList([]int{0}, 4)
 	if err != nil {
