@@ -77,13 +77,15 @@ type requestResult struct {
 	outcome   string // as the bot has recorded it
 	tries     int    // the requests that Discord has answered
 	shown     int    // the messages that users have got
+
+	firstRequest int // the index in the ledger from which the command's requests begin
 }
 
 // failRequest has a bot make a request that meets a failure.
 func (x *botRun) failRequest(k requestKind, fault sim.Fault) (r requestResult) {
 	x.T.Helper()
 	ledger := x.Sim.Ledger()
-	requests := len(ledger.Requests())
+	r.firstRequest = len(ledger.Requests())
 	outcomes := len(x.records("outcome"))
 	fault.Bucket = k.bucket
 	x.Inject(fault)
@@ -94,7 +96,7 @@ func (x *botRun) failRequest(k requestKind, fault sim.Fault) (r requestResult) {
 
 	r.outcome = x.records("outcome")[outcomes].text
 	r.succeeded = strings.Contains(r.outcome, "succeeded")
-	for _, request := range ledger.RequestsFrom(requests) {
+	for _, request := range ledger.RequestsFrom(r.firstRequest) {
 		if request.Bucket == k.bucket {
 			r.tries++
 		}
@@ -157,13 +159,12 @@ func TestFailedRequestsFareNoWorseThanWithTheLibraryAlone(t *testing.T) {
 					continue
 				}
 				alone := plain.failRequest(k, f.fault)
-				firstRequest := len(worker.Sim.Ledger().Requests())
 				got := worker.failRequest(k, f.fault)
 				if worse := got.worseThan(alone, f.fault, k); worse != "" {
 					t.Errorf("%s, %s: %s: %+v; alone %+v", k.command, f.name, worse, got, alone)
 				}
 				if k.command == "reply" && got.shown == 0 {
-					worker.awaitWithdrawal(firstRequest)
+					worker.awaitWithdrawal(got.firstRequest)
 				}
 			}
 		}
