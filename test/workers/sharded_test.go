@@ -430,11 +430,8 @@ func TestStartOutlastsTheBacklog(t *testing.T) {
 			x := startSharded(s, k, 2*k.perProcess(), true)
 			s.OK("joe", "config", "set", "catch_up_bytes=64KiB")
 			x.await("ready", 2)
-			// Events wait only a few seconds for a timer of the program. A manager starts its processes in turn, so that
-			// time may be over for the first one.
-			lastShard := x.total - 1
 			for range 1000 {
-				x.writeIn(lastShard, "chatter")
+				x.writeIn(0, "chatter")
 			}
 			wait.For(t, "the backlog has overflowed", func() error {
 				w, err := x.node.worker()

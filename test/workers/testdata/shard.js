@@ -44,7 +44,12 @@ async function pass(name) {
 client.once(Events.ClientReady, async () => {
   record('ready', null, firstShard);
   if (hybrid) siblings.triggerReady();
-  await pass('loading');
+  // Events wait only two seconds for a listener that sleeps by timers, but up to the load timeout for one that keeps
+  // reading files.
+  while (isHeld('loading')) {
+    await Atomics.waitAsync(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20).value;
+    await fs.promises.stat(GATES);
+  }
 });
 
 const commands = {
