@@ -5,17 +5,12 @@ import (
 	"sync"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/shard/protocol"
 )
 
-const (
-	// maxUrgentWaits is how many waiting requests of one run count as urgent at a time. More would hold up the urgent
-	// requests of other runs.
-	maxUrgentWaits = 20
-	// maxExcusedDeaths bounds how often the nodes that run an entry may die before aloneMark stops taking the entry's
-	// mark off. After that many deaths the entry stays marked while it waits for Discord, since another goroutine of
-	// its handler may be the cause.
-	maxExcusedDeaths = 10
-)
+// maxUrgentWaits is how many waiting requests of one run count as urgent at a time. More would hold up the urgent
+// requests of other runs.
+const maxUrgentWaits = 20
 
 // limitWaits keeps account of a run's requests that wait for Discord's limits. It is safe for concurrent use.
 type limitWaits struct {
@@ -77,7 +72,7 @@ type aloneMark struct {
 
 // wait takes the mark off, and returns the function that puts it back. It accepts a nil receiver.
 func (s *aloneMark) wait() (end func()) {
-	if s == nil || s.x.run.Entry.Deaths > maxExcusedDeaths {
+	if s == nil || s.x.run.Entry.Deaths > protocol.MaxExcusedDeaths {
 		return func() {}
 	}
 	s.set(false)
@@ -91,7 +86,8 @@ func (s *aloneMark) set(alone bool) {
 	defer s.mu.Unlock()
 	x := s.x
 	marked := !s.unmarked
-	if marked == alone || x.ended.Load() || x.ctx.Err() != nil {
+	isRemovedForGood := x.run.MarkedUntil != 0 && x.d.m.now() >= x.run.MarkedUntil // by the lanes
+	if marked == alone || isRemovedForGood || x.ended.Load() || x.ctx.Err() != nil {
 		return
 	}
 	e := x.run.Entry

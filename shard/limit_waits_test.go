@@ -58,12 +58,28 @@ func TestFewWaitsOfARunAreUrgent(t *testing.T) {
 	}
 }
 
-// moveAway has another node adopt the test's shard and give it back, so many times.
-func moveAway(p *fakeProposer, times uint64) {
-	for i := range times {
-		p.do(&fsm.Grant{Bot: "default", Shard: testShard, Epoch: 1 + 2*i, To: refMike, Adopt: true})
-		p.do(&fsm.Grant{Bot: "default", Shard: testShard, Epoch: 2 + 2*i, To: refJoe, Adopt: true})
+// makeSuspect has three other processes adopt the test's entry in turn and fall silent. Then it comes back.
+func makeSuspect(t *testing.T, m *Manager, p *fakeProposer) {
+	t.Helper()
+	wait.Until(t, "the entry runs here, so that this node sees all of its moves", func() bool {
+		_, running := m.Handling()
+		return running == 1
+	})
+	runners := []fsm.NodeRef{{ID: "x", Inc: 1}, {ID: "y", Inc: 1}, {ID: "z", Inc: 1}}
+	for _, runner := range runners {
+		p.do(&fsm.Up{Node: runner})
 	}
+	for i, runner := range append(runners, refJoe) {
+		p.do(&fsm.Grant{Bot: "default", Shard: testShard, Epoch: uint64(1 + i), To: runner, Adopt: true})
+	}
+}
+
+func isMarkedAlone(m *Manager) (yes bool) {
+	m.o.Machine.View(func(_ uint64, s *fsm.State) {
+		e, ok := s.Bot("default").Entry(testShard, 1)
+		yes = ok && e.Alone
+	})
+	return yes
 }
 
 // A suspect isn't marked as running alone while it waits for Discord, and is marked again before its handler goes on.
@@ -85,14 +101,8 @@ func TestWaitingSuspectIsNotBlamed(t *testing.T) {
 			}
 			return Outcome{Err: errors.New("failed")}
 		})
-		alone = func() (yes bool) {
-			m.o.Machine.View(func(_ uint64, s *fsm.State) {
-				e, ok := s.Bot("default").Entry(testShard, 1)
-				yes = ok && e.Alone
-			})
-			return yes
-		}
-		moveAway(p, 2)
+		alone = func() bool { return isMarkedAlone(m) }
+		makeSuspect(t, m, p)
 		close(moved)
 		wait.Until(t, "it waits, and isn't marked", func() bool { return failures.Load() == 1 && !alone() })
 		close(granted)
@@ -102,6 +112,31 @@ func TestWaitingSuspectIsNotBlamed(t *testing.T) {
 		wait.Until(t, "it is given up", func() bool { _, dead := pending(m.o.Machine); return dead == 1 })
 		if failures.Load() != 3 {
 			t.Errorf("it was given up after %d failures, want 3", failures.Load())
+		}
+	})
+}
+
+// Once other runs may begin beside a suspect, the end of a request doesn't mark it as running alone again.
+func TestSlowSuspectIsNotMarkedAgain(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		moved, answered, done := make(chan struct{}), make(chan struct{}), make(chan struct{})
+		m, p := started(t, 1, func(d Delivery) Outcome {
+			if <-moved; !d.Entry.Alone {
+				return Outcome{Err: ErrNotFresh} // it began before the last move
+			}
+			end := d.Waits.BeginRequest()
+			<-time.After(2 * time.Second) // Discord is slow
+			end()
+			close(answered)
+			<-done
+			return Outcome{}
+		})
+		defer close(done)
+		makeSuspect(t, m, p)
+		close(moved)
+		<-answered
+		if isMarkedAlone(m) {
+			t.Error("it is marked again")
 		}
 	})
 }

@@ -135,6 +135,8 @@ type Options struct {
 	Metrics Metrics
 	// Stopped reports whether another node's process has ended as planned. May be nil.
 	Stopped func(fsm.NodeRef) bool
+	// Linked reports whether another node's process is known to be alive. May be nil.
+	Linked func(fsm.NodeRef) bool
 	// Hide removes secrets from the errors and panics of handlers. May be nil.
 	Hide func(string) string
 	// Observer may be nil.

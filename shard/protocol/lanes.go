@@ -43,6 +43,8 @@ type Lanes struct {
 	// Harmless reports whether a handler can't crash the process, so that its entries are never suspects. Nil means
 	// that every handler can.
 	Harmless func(bot, handler string) bool
+	// Linked reports whether another node's process is known to be alive. Nil means never.
+	Linked func(process fsm.NodeRef) bool
 
 	generation uint64
 
@@ -236,6 +238,7 @@ func (l *Lanes) update(j *job, e *fsm.Entry, unsure bool) (cancel []*Run) {
 	was := j.entry
 	j.entry = e
 	j.updateExcused(was)
+	j.noteLostRunner(was)
 	l.updateBlamed(j)
 	retried := was.Retries != e.Retries
 	counted := was.Attempts != e.Attempts
@@ -290,5 +293,7 @@ func (l *Lanes) update(j *job, e *fsm.Entry, unsure bool) (cancel []*Run) {
 	if j == l.awaitedSuspect {
 		l.awaitedSuspect = nil
 	}
+	// The end of a request may have set the mark again, or the handler for which the mark has stayed may be done.
+	l.clearOverdueMark(j)
 	return cancel
 }

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -74,7 +75,96 @@ func TestLanesTrustWhatHasRunForLong(t *testing.T) {
 	expectStart(t, l, 2)
 	expectStart(t, l, 1+time.Second, "2")
 	expectStart(t, l, 2+time.Second)
-	expectStart(t, l, 2+2*time.Second, "3")
+	if f := recorded(t, l, 2+2*time.Second, 2); f.Alone || len(f.Failed) > 0 {
+		t.Fatalf("recorded %+v, want only the mark removed", f)
+	}
+	expectStart(t, l, 3+2*time.Second)
+	l.Apply(fsm.Changes{Altered: []*fsm.Entry{altered(counted(bad), func(e *fsm.Entry) { e.Alone = false })}})
+	expectStart(t, l, 4+2*time.Second, "3")
+}
+
+// A handler that needs over a second to crash its process has to be given up too.
+func TestLanesKeepTheMarkAfterAFurtherDeath(t *testing.T) {
+	l := NewLanes(laneSelf)
+	bad := altered(alone(killer(1)), func(e *fsm.Entry) { e.Attempts, e.Deaths = 4, 4 })
+	l.Apply(fsm.Changes{Added: []*fsm.Entry{bad, entryAt(2, 2, laneSelf)}})
+	expectStart(t, l, 1, "1")
+	if start, record := l.Next(1 + time.Second); len(start) != 1 || len(record) > 0 {
+		t.Errorf("started %v, recorded %v", begun(start), record)
+	}
+}
+
+// The end of a request sets the mark again, which may be applied only when the suspect's second is over.
+func TestLanesRemoveAMarkThatComesLate(t *testing.T) {
+	l := NewLanes(laneSelf)
+	bad := alone(killer(1))
+	l.Apply(fsm.Changes{Added: []*fsm.Entry{bad}})
+	expectStart(t, l, 1, "1")
+	bad = altered(counted(bad), func(e *fsm.Entry) { e.Alone = false })
+	l.Apply(fsm.Changes{Altered: []*fsm.Entry{bad}})
+	expectStart(t, l, 1+time.Second)
+	l.Apply(fsm.Changes{Added: []*fsm.Entry{entryAt(2, 2, laneSelf)}, Altered: []*fsm.Entry{alone(bad)}})
+	if f := recorded(t, l, 2+time.Second, 1); f.Alone {
+		t.Errorf("recorded %+v", f)
+	}
+}
+
+func TestLanesRemoveTheMarkAfterTheLastHandlerOfASlowSuspect(t *testing.T) {
+	l := NewLanes(laneSelf)
+	bad := alone(killer(1, "a", "b"))
+	l.Apply(fsm.Changes{Added: []*fsm.Entry{bad, entryAt(2, 2, laneSelf)}})
+	expectStart(t, l, 1, "1a")
+	l.Passed(expectStart(t, l, 1+time.Second, "1b")["1b"])
+	l.Apply(fsm.Changes{Altered: []*fsm.Entry{altered(bad, func(e *fsm.Entry) { e.Handlers = []string{"a"} })}})
+	if f := recorded(t, l, 2+time.Second, 1); f.Alone {
+		t.Errorf("recorded %+v", f)
+	}
+}
+
+func TestLanesWaitForNoSuspectThatIsGone(t *testing.T) {
+	l := NewLanes(laneSelf)
+	bad := alone(killer(1))
+	l.Apply(fsm.Changes{Added: []*fsm.Entry{bad, entryAt(2, 2, laneSelf)}})
+	expectStart(t, l, 1, "1")
+	l.Apply(fsm.Changes{Removed: []*fsm.Entry{bad}}) // its handler doesn't return
+	expectStart(t, l, 1+time.Second, "2")
+}
+
+func TestLanesCountOnlyProcessesThatMayHaveDied(t *testing.T) {
+	for name, tt := range map[string]struct {
+		runners   string // from which the entry is taken in turn: a is this node, and "-" has a Down in the log
+		linked    string
+		isSuspect bool
+	}{
+		"three silent processes":             {runners: "bcd", isSuspect: true},
+		"three that are down":                {runners: "---", linked: "bcd", isSuspect: true},
+		"one of them is back":                {runners: "bcd", linked: "c"},
+		"one of them is this node":           {runners: "bad"},
+		"two processes in turn":              {runners: "bcbcbc"},
+		"three died, others are back":        {runners: "b-c-d-", linked: "bcd", isSuspect: true},
+		"ten take-overs of living nodes":     {runners: "ababababab", linked: "b"},
+		"a handler that freezes all of them": {runners: "bababababab", linked: "b", isSuspect: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := NewLanes(laneSelf)
+			l.Linked = func(process fsm.NodeRef) bool { return strings.Contains(tt.linked, process.ID) }
+			e := entryAt(1, 1, laneOther)
+			l.Apply(fsm.Changes{Added: []*fsm.Entry{e}})
+			for deaths, id := range tt.runners + "a" {
+				e = altered(e, func(e *fsm.Entry) {
+					e.Attempts, e.Deaths, e.Runner = uint32(deaths), uint32(deaths), fsm.NodeRef{ID: string(id), Inc: 1}
+					if id == '-' {
+						e.Runner = fsm.NodeRef{}
+					}
+				})
+				l.Apply(fsm.Changes{Altered: []*fsm.Entry{e}})
+			}
+			start, record := l.Next(1)
+			if isSuspect := len(record) == 1; isSuspect != tt.isSuspect || len(start)+len(record) != 1 {
+				t.Errorf("started %v, recorded %v", begun(start), record)
+			}
+		})
+	}
 }
 
 // Others wait for one suspect at a time, not for all that a death has left.

@@ -17,11 +17,11 @@ import (
 // runs may begin: failures, and the marks of entries that are about to run alone.
 //
 // A suspect is an entry that may have crashed earlier runners. Once the log marks a suspect as running alone, nothing
-// else begins on this node until the suspect's outcome is applied or it has run for SlowAfter. So if the process dies,
-// only the suspect is given up.
+// else begins on this node until the suspect's outcome is applied, or it has run for SlowAfter and its mark is removed.
+// So if the process dies, only the suspect is given up. For the exception, see markStays.
 func (l *Lanes) Next(now Time) (start []*Run, record []*fsm.Fail) {
-	record = l.takeFails()
 	l.advanceTime(now)
+	record = l.takeFails()
 	// A suspect is running alone, or waits for the log to mark it as running alone.
 	if l.alone != nil || l.awaitedSuspect != nil {
 		return nil, record
@@ -60,6 +60,7 @@ func (l *Lanes) advanceTime(now Time) {
 		// w.at is when the run began, or began to block its lane. If the run's own time differs, that is over already.
 		if w.t.startedAt == w.at {
 			l.clearCrashCandidate(w.t)
+			l.clearOverdueMark(w.t.job)
 		}
 		if w.t.blockingSince == w.at {
 			l.unblockLane(w.t)
@@ -225,6 +226,9 @@ func (l *Lanes) startRun(t *pendingRun, p *slotPool, now Time) *Run {
 	t.run = &Run{
 		Entry: e, Handler: t.handler, Attempt: t.attempts + 1, Excused: t.excused, Promoted: t.promoted,
 		Repeat: t.everStarted || e.MayHaveRun(), pending: t, pool: p,
+	}
+	if e.Alone && !l.markStays(t.job) {
+		t.run.MarkedUntil = now + l.SlowAfter
 	}
 	t.phase = running
 	t.queued = false

@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -19,6 +20,7 @@ func TestLanesProperties(t *testing.T) {
 		w := &laneWorld{l: NewLanes(laneSelf), journal: map[uint64]*fsm.Entry{}, dead: map[uint64]*fsm.Entry{}, runs: map[string]*laneTurn{}, slow: map[string]bool{}, now: 1}
 		w.l.SlowAfter = 10
 		w.l.Slots = rapid.SampledFrom([]int{1, 3, 100}).Draw(t, "slots")
+		w.hasSuspects = rapid.Bool().Draw(t, "has suspects")
 		t.Repeat(map[string]func(*rapid.T){
 			"add": w.add, "move": w.move, "next": w.next, "pass": w.pass, "write": w.write, "fail": w.fail,
 			"cut": w.cut, "postpone": w.postpone, "apply": w.apply, "wait": w.wait, "reset": w.reset, "": w.look,
@@ -48,6 +50,8 @@ type laneWorld struct {
 	runs    map[string]*laneTurn
 	slow    map[string]bool // see hangs
 	log     []func()        // commands that are proposed and not applied, in order
+
+	hasSuspects bool // entries come with deaths, since moves alone hardly ever add up to enough of them
 }
 
 func (w *laneWorld) run(e *fsm.Entry, handler string) *laneTurn {
@@ -63,6 +67,10 @@ func (w *laneWorld) add(t *rapid.T) {
 	runner := rapid.SampledFrom([]fsm.NodeRef{laneSelf, laneSelf, laneSelf, laneOther}).Draw(t, "runner")
 	handlers := rapid.SampledFrom([][]string{{"a"}, {"b"}, {"a", "b"}}).Draw(t, "handlers")
 	e := entryAt(w.pos, discord.Snowflake(rapid.IntRange(1, 3).Draw(t, "lane")), runner, handlers...)
+	if w.hasSuspects {
+		e.Deaths = rapid.SampledFrom([]uint32{0, 3, 4}).Draw(t, "deaths")
+		e.Attempts = e.Deaths
+	}
 	w.journal[w.pos] = e
 	for _, h := range handlers {
 		w.run(e, h).came = w.now
@@ -222,13 +230,17 @@ func (w *laneWorld) begin(t *rapid.T, r *Run) {
 	}
 }
 
-// alone checks that nothing begins beside a suspect, until that has run for long.
+// alone checks that nothing begins beside a suspect, until that has run for long and a mark that is to end has ended.
 func (w *laneWorld) alone(t *rapid.T, e *fsm.Entry) {
 	for _, x := range w.runs {
-		if x.run == nil || x.at+w.l.SlowAfter <= w.now || w.journal[x.run.Entry.Pos] == nil {
+		if x.run == nil || w.journal[x.run.Entry.Pos] == nil {
 			continue
 		}
-		if e.Alone || x.run.Entry.Alone {
+		other := w.journal[x.run.Entry.Pos]
+		if other != e && other.Alone && x.run.MarkedUntil != 0 && !x.run.pending.gone {
+			t.Fatalf("entry %d begins while %d is marked", e.Pos, other.Pos)
+		}
+		if x.at+w.l.SlowAfter > w.now && (e.Alone || x.run.Entry.Alone) {
 			t.Fatalf("entry %d begins beside %d: %+v", e.Pos, x.run.Entry.Pos, e)
 		}
 	}
@@ -366,8 +378,8 @@ func (w *laneWorld) drain(t *rapid.T) {
 		w.comeBack(t)
 	}
 	for range 20 * (len(w.journal) + 4) {
-		for _, x := range w.runs {
-			if x.run != nil {
+		for _, key := range slices.Sorted(maps.Keys(w.runs)) { // in order, so that a seed can be run again
+			if x := w.runs[key]; x.run != nil {
 				r := x.run
 				x.run = nil
 				w.done(x, r)
@@ -388,6 +400,7 @@ func (w *laneWorld) drain(t *rapid.T) {
 		if at, ok := w.l.Deadline(); ok { // nothing but that wakes the loop
 			w.now = max(w.now, at)
 		}
+		w.look(t)
 		w.next(t)
 	}
 	if left, running := w.l.Len(); left > 0 || running > 0 {

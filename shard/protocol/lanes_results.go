@@ -100,8 +100,9 @@ func (l *Lanes) Postponed(r *Run, until Time) {
 	l.clearAlone(t.job)
 }
 
-// clearAlone is called for an entry whose run is put off. If the log marks the entry as running alone, clearAlone has
-// that mark removed before other runs begin. Otherwise this entry would be given up if another run crashed the process.
+// clearAlone is called for an entry whose run is put off, or has taken SlowAfter. If the log marks the entry as running
+// alone, clearAlone has that mark removed before other runs begin. Otherwise this entry would be given up if another
+// run crashed the process.
 func (l *Lanes) clearAlone(j *job) {
 	if j.entry.Alone && j.entry.Runner == l.Self {
 		j.clearAlone = true

@@ -21,6 +21,9 @@ type Run struct {
 	Promoted bool
 	// Repeat says that an earlier run of the handler may have had an effect.
 	Repeat bool
+	// MarkedUntil is when the mark that the entry runs alone is removed, and must no longer be set. It is 0 if the
+	// entry has no mark, or if the mark stays until the run ends.
+	MarkedUntil Time
 	// Hangs is set on a run that was given up although its handler hasn't returned.
 	Hangs bool
 
@@ -86,6 +89,10 @@ type job struct {
 	clearAlone   bool         // the next Fail must record that the entry no longer runs alone
 	suspect      bool         // listed among the suspects
 	blamed       bool         // counted by Lanes.updateBlamed
+
+	// lostRunners has a process for each of the entry's deaths that this node has seen the log count, unless the log
+	// had recorded the end of that process. So it has at most entry.Deaths elements.
+	lostRunners []fsm.NodeRef
 }
 
 // newJob returns the job of an entry, without runs. Most entries have one handler:

@@ -38,6 +38,8 @@ type cluster struct {
 	nodes  []*node
 	closed atomic.Bool    // no process is to run any more
 	wg     sync.WaitGroup // the goroutines that wait for processes
+
+	hasLostProcess atomic.Bool // some node's process has ended
 }
 
 // node is a node of a run.
@@ -242,6 +244,7 @@ func (c *cluster) start(n *node) {
 	}
 	c.wg.Go(func() {
 		code, _ := p.Wait(context.Background()) // fails only with its context
+		c.hasLostProcess.Store(true)
 		if l.ending.Load() || c.r.leftRestoreUnfinished(n) {
 			return
 		}

@@ -159,7 +159,8 @@ func (r *run) drained(ctx context.Context) error {
 }
 
 // revive retries the dead letters, as an operator does. A dead letter is allowed only if the fourth node in a row was
-// killed while it ran the entry, or the third part in a row. A worker's dead letter can only be dropped.
+// killed while it ran the entry, or the third part in a row. So a run in which no process has ended allows none of a Go
+// handler. A worker's dead letter can only be dropped.
 func (r *run) revive(ctx context.Context) error {
 	for _, n := range r.cluster.nodes {
 		dead, err := n.client.DeadLetters(ctx)
@@ -174,7 +175,8 @@ func (r *run) revive(ctx context.Context) error {
 				return err
 			}
 			r.result.blamed++
-			if !isOfWorker && !strings.Contains(d.Error, "even when it ran alone") {
+			isBlamedForKills := r.cluster.hasLostProcess.Load() && strings.Contains(d.Error, "even when it ran alone")
+			if !isOfWorker && !isBlamedForKills {
 				r.violate("given up: %+v", d)
 			}
 		}

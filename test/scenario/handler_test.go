@@ -55,40 +55,6 @@ func TestHandlerHangs(t *testing.T) {
 	})
 }
 
-// TestHandlerKillsItsProcess has an event whose handler ends the process of
-// whoever runs it. The nodes are started again each time, as a service manager
-// does; the event ends as a dead letter, and takes nothing with it.
-func TestHandlerKillsItsProcess(t *testing.T) {
-	run(t, func(t *testing.T) {
-		c := threeOf(t, testbot.Talk, testcluster.Options(3))
-		load := c.Sim.StartLoad(sim.Load{Kind: "ping", Rate: 50})
-		c.Say(0, "!die always")
-		deaths := 0
-		wait.For(t, "the poison is a dead letter", func() error {
-			for id, n := range c.Nodes {
-				if !n.Proc.Alive() {
-					deaths++
-					c.Launch(c.Nodes[id])
-				}
-			}
-			for _, id := range c.Alive() {
-				if st, err := c.StatusAt(id); err == nil && len(st.Bots) == 1 && st.Bots[0].DeadLetters == 1 {
-					return nil
-				}
-			}
-			return wait.ErrNotYet
-		})
-		must(t, load.Stop())
-		c.WaitReady()
-		c.WaitAnswered()
-		c.Unharmed()
-		c.Counted("pings", c.Summary().Sent)
-		if deaths != 4 {
-			t.Errorf("%d deaths, want 4", deaths)
-		}
-	})
-}
-
 // TestDeadLettersFillTheBacklog: what handlers give up has a part in the bound, until an
 // operator has them try it again.
 func TestDeadLettersFillTheBacklog(t *testing.T) {

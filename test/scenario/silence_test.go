@@ -31,13 +31,7 @@ func TestSilencesAreWhatUsersHad(t *testing.T) {
 		leader := c.Leader()
 		silent := c.Other(leader)
 		c.checkSilence("a silent follower", silent, func(moved func()) {
-			end := c.silence(silent)
-			wait.For(t, "it has lost its shard", func() error {
-				st, err := c.StatusAt(leader)
-				owns := slices.ContainsFunc(st.Shards, func(s api.Shard) bool { return s.Owner == silent })
-				return errors.Join(err, wait.That(!owns, "it still has it"))
-			})
-			end()
+			c.silenceUntilTakeOver(silent)
 			moved()
 		})
 		c.WaitReady()
@@ -65,6 +59,18 @@ func TestSilencesAreWhatUsersHad(t *testing.T) {
 			t.Errorf("down from %v to %v; all were killed at %v, and nobody answered for %v", from, to, killed,
 				had.Worst)
 		}
+	})
+}
+
+// silenceUntilTakeOver silences a node until it has lost its shards.
+func (c *cluster) silenceUntilTakeOver(id string) {
+	c.T.Helper()
+	witness := c.Other(id)
+	defer c.silence(id)()
+	wait.For(c.T, id+" has lost its shards", func() error {
+		st, err := c.StatusAt(witness)
+		owns := slices.ContainsFunc(st.Shards, func(s api.Shard) bool { return s.Owner == id })
+		return errors.Join(err, wait.That(!owns, "it still has one"))
 	})
 }
 

@@ -53,6 +53,13 @@ type talker struct {
 	settings struct{ Password, Weather string }
 }
 
+const (
+	// slowCall is how long "!slow" takes: longer than a take-over, and shorter than a handler's timeout.
+	slowCall = 20 * time.Second
+	// lateDeath is how long "!die-late" runs before it ends its process: longer than a suspect runs alone.
+	lateDeath = 3 * time.Second
+)
+
 var errAsked = errors.New("asked to fail")
 
 // talk answers messages. If "once" follows the command word, the handler misbehaves only at its first attempt.
@@ -75,6 +82,13 @@ func (t *talker) talk(c *botnode.Context) error {
 		return c.Reply("version " + t.version)
 	case "!answer":
 		return c.Reply("done")
+	case "!slow": // like a call to a slow service
+		select {
+		case <-time.After(slowCall):
+			return c.Reply("done slowly")
+		case <-c.Done():
+			return c.Err()
+		}
 	case "!announce":
 		return c.Announce("announced " + rest)
 	case "!fail":
@@ -96,6 +110,13 @@ func (t *talker) talk(c *botnode.Context) error {
 		<-t.Done() // not even its own context ends it
 	case "!die":
 		t.Exit(Died)
+	case "!die-late":
+		select {
+		case <-time.After(lateDeath):
+			t.Exit(Died)
+		case <-c.Done():
+			return c.Err()
+		}
 	}
 	return nil
 }
