@@ -86,7 +86,8 @@ func (s *aloneMark) set(alone bool) {
 	defer s.mu.Unlock()
 	x := s.x
 	marked := !s.unmarked
-	isRemovedForGood := x.run.MarkedUntil != 0 && x.d.m.now() >= x.run.MarkedUntil // by the lanes
+	// From MarkedUntil on, the lanes remove the mark and begin other runs.
+	isRemovedForGood := x.run.MarkedUntil != 0 && x.d.m.now() >= x.run.MarkedUntil
 	if marked == alone || isRemovedForGood || x.ended.Load() || x.ctx.Err() != nil {
 		return
 	}

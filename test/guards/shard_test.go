@@ -19,6 +19,20 @@ func shardGuards() []guard {
 			test: "TestOwnerPassesOverWhatIsTooLarge",
 		},
 		{
+			name: "suspects/living", protects: "A take-over from a process that is alive makes no event a suspect.",
+			file: "shard/protocol/suspects.go",
+			cut:  "if isCountedAlready || l.isAlive(runner) {",
+			with: "if isCountedAlready {",
+			test: "TestLanesCountOnlyProcessesThatMayHaveDied",
+		},
+		{
+			name: "suspects/mark", protects: "A slow suspect isn't given up for a crash that a later run causes.",
+			file: "shard/protocol/lanes_next.go",
+			cut:  "if e.Alone && !l.markStays(t.job) {",
+			with: "if false {",
+			test: "TestLanesTrustWhatHasRunForLong",
+		},
+		{
 			name: "fencing/owner", protects: "A node that sees another epoch lets go of its connection, whoever is the owner now.",
 			file: "shard/protocol/owner_fence.go",
 			cut:  "case c.gen != o.view.Generation, o.view.Epoch > c.epoch, c.bound && !o.Mine():",
