@@ -12,7 +12,6 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/simtest"
-	"github.com/botnode/botnode/internal/testkit/testcluster"
 	"github.com/botnode/botnode/internal/testkit/testworker"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
@@ -41,8 +40,7 @@ func TestOwnerSeesWhatWasInterrupted(t *testing.T) {
 
 func interruptACommand(t *testing.T, how, title string) {
 	var running atomic.Pointer[testworker.Process]
-	system := testcluster.NewVirtual(t)
-	system.Worker = func(p *testworker.Process) {
+	script := func(p *testworker.Process) {
 		p.Serve(discord.IntentGuilds, func(e *testworker.Event) error {
 			if e.Type == discord.EventInteractionCreate {
 				running.Store(p)
@@ -51,17 +49,7 @@ func interruptACommand(t *testing.T, how, title string) {
 			return nil
 		})
 	}
-	c := &cluster{testcluster.New(t, system, testcluster.FewGuilds(1))}
-	for _, id := range []string{"joe", "mike", "robert"} {
-		n := c.New(id, "--worker-drain-timeout", "1s", "--", "true")
-		n.Home = t.TempDir()
-		c.Launch(n)
-		c.WaitServing(id)
-	}
-	c.Join("mike", "joe")
-	c.Join("robert", "joe")
-	c.WaitReady()
-	c.OK("joe", "wait", "--for", "worker")
+	c := clusterWithWorker(t, script, []string{"--worker-drain-timeout", "1s"})
 	const text = `Neustart: "bitte" prüfen`
 	c.OK("joe", "config", "set", "interrupted_notice="+text)
 	first := c.Bot().Worker.Node

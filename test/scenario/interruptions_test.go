@@ -11,12 +11,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/testcluster"
 	"github.com/botnode/botnode/internal/testkit/testworker"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // thinkingBot is a worker that defers each command, and answers it ten seconds later.
@@ -67,7 +69,7 @@ func (b *thinkingBot) answer(p *testworker.Process, e *testworker.Event) error {
 	return p.Request(e, http.MethodPatch, original, map[string]any{"content": "done"})
 }
 
-// clusterWithWorker returns three nodes whose worker is active.
+// clusterWithWorker returns three nodes. One runs the worker, and the others offer to.
 func clusterWithWorker(t *testing.T, script testworker.Script, flags []string) *cluster {
 	t.Helper()
 	return clusterWithFlags(t, script, func(string) []string { return flags })
@@ -90,7 +92,26 @@ func clusterWithFlags(t *testing.T, script testworker.Script, flagsOf func(id st
 	c.Join("robert", "joe")
 	c.WaitReady()
 	c.OK("joe", "wait", "--for", "worker")
+	c.waitForSupervisors("joe", "mike", "robert")
 	return c
+}
+
+// waitForSupervisors waits until each of the nodes runs the worker or offers to. A node's supervisor connects up to
+// half a second after the node is ready. Until then the node can't take over, and its flags aren't in the status.
+func (c *cluster) waitForSupervisors(ids ...string) {
+	c.T.Helper()
+	wait.For(c.T, fmt.Sprintf("the supervisors of %v are connected", ids), func() error {
+		worker := c.Bot().Worker
+		if worker == nil {
+			return wait.ErrNotYet
+		}
+		for _, id := range ids {
+			if !slices.ContainsFunc(worker.Copies, func(one api.WorkerCopy) bool { return one.Node == id }) {
+				return fmt.Errorf("%s has none of the copies %+v", id, worker.Copies)
+			}
+		}
+		return nil
+	})
 }
 
 func TestInterruptedCommand(t *testing.T) {

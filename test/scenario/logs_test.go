@@ -16,7 +16,6 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/testkit/simtest"
-	"github.com/botnode/botnode/internal/testkit/testcluster"
 	"github.com/botnode/botnode/internal/testkit/testproc"
 	"github.com/botnode/botnode/internal/testkit/testworker"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -44,19 +43,7 @@ func printingWorker(p *testworker.Process) {
 func withPrintingWorker(t *testing.T, f func(c *cluster)) {
 	t.Parallel()
 	simtest.Run(t, func(t *testing.T) {
-		system := testcluster.NewVirtual(t)
-		system.Worker = printingWorker
-		c := &cluster{testcluster.New(t, system, testcluster.FewGuilds(1))}
-		c.Config = c.File("botnode.yaml", fmt.Sprintf("bots: {default: {discord_api: %q}}", c.Sim.APIURL()))
-		for _, id := range []string{"joe", "mike", "robert"} {
-			n := c.New(id, "--worker-reruns", "never", "--accept-deploys", "--", "true")
-			n.Home = t.TempDir()
-			c.Launch(n)
-			c.WaitServing(id)
-		}
-		c.Join("mike", "joe")
-		c.Join("robert", "joe")
-		c.WaitServed()
+		c := clusterWithWorker(t, printingWorker, []string{"--worker-reruns", "never", "--accept-deploys"})
 		c.Admin = strings.TrimSpace(c.OK("joe", "admin-token", "create", "ops", "--right", "admin"))
 		c.activeWorker()
 		f(c)

@@ -100,6 +100,7 @@ func TestBotHasOneSetOfRulesAfterAFailover(t *testing.T) {
 			wait.For(t, "the answer", func() error { return wait.That(c.Bot().Worker.Unfinished == 0, "unfinished") })
 			c.Restart(w.Node)
 			c.WaitReady()
+			c.waitForSupervisors(w.Node)
 		}
 		if !ranOn["joe"] || !ranOn["mike"] {
 			t.Errorf("the bot ran only on %v", ranOn)

@@ -132,6 +132,7 @@ func TestNodeWithoutACommandIsANote(t *testing.T) {
 		c.Join("mike", "joe")
 		c.Join("robert", "joe")
 		c.OK("joe", "wait", "--for", "worker")
+		c.waitForSupervisors("joe", "mike")
 		c.waitHealthy()
 		for _, id := range c.IDs() {
 			check := c.CLI(id, "status", "--check")
