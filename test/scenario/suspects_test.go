@@ -3,10 +3,13 @@
 package scenario
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/testbot"
 	"github.com/botnode/botnode/internal/testkit/testcluster"
@@ -44,6 +47,35 @@ func TestHandlerKillsItsProcess(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A handler that crashes its process late may take the slow events beside it along. Those aren't lost: they are dead
+// letters, and get their answers when they are retried.
+func TestLateCrashLosesNoSlowEvent(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := threeOf(t, testbot.Talk, testcluster.Options(3))
+		slow := c.beginSlowEvents(3)
+		crasher := c.Say(0, "!die-late always")
+		deaths := 0
+		var letters []api.DeadLetter
+		isCrasher := func(letter api.DeadLetter) bool { return letter.Message == crasher.ID.String() }
+		wait.For(t, "the crashing event is a dead letter", func() (err error) {
+			deaths += c.restartEndedNodes()
+			letters, err = c.Client(c.Alive()[0]).DeadLetters(t.Context())
+			return cmp.Or(err, wait.That(slices.ContainsFunc(letters, isCrasher), "the dead letters are %+v", letters))
+		})
+		c.WaitReady()
+		if deaths != 5 {
+			t.Errorf("%d deaths, want 5", deaths)
+		}
+		for _, letter := range slices.DeleteFunc(letters, isCrasher) {
+			c.OK("joe", "dead-letters", "retry", fmt.Sprint(letter.Pos))
+		}
+		c.awaitSlowAnswers(slow)
+		if answers := c.Visible("done slowly"); len(answers) != len(slow) {
+			t.Errorf("%d answers to %d slow events", len(answers), len(slow))
+		}
+	})
 }
 
 // A node that is only cut off hasn't crashed, so its events stay as harmless as they were.
@@ -108,12 +140,7 @@ func (c *cluster) awaitSlowAnswers(messages []*sim.Said) {
 func (c *cluster) restartUntilDeadLetter() (deaths int) {
 	c.T.Helper()
 	wait.For(c.T, "an event is a dead letter", func() error {
-		for _, n := range c.Nodes {
-			if !n.Proc.Alive() {
-				deaths++
-				c.Launch(n)
-			}
-		}
+		deaths += c.restartEndedNodes()
 		for _, id := range c.Alive() {
 			if st, err := c.StatusAt(id); err == nil && len(st.Bots) == 1 && st.Bots[0].DeadLetters > 0 {
 				return nil
@@ -122,4 +149,16 @@ func (c *cluster) restartUntilDeadLetter() (deaths int) {
 		return wait.ErrNotYet
 	})
 	return deaths
+}
+
+// restartEndedNodes starts the nodes whose processes have ended, and returns how many those are.
+func (c *cluster) restartEndedNodes() (ended int) {
+	c.T.Helper()
+	for _, n := range c.Nodes {
+		if !n.Proc.Alive() {
+			ended++
+			c.Launch(n)
+		}
+	}
+	return ended
 }
