@@ -10,8 +10,8 @@ const (
 	// fewSuspects scales suspectThreshold: each time the blamed entries grow by this factor, it takes one more death to
 	// suspect an entry.
 	fewSuspects = 16
-	// MaxExcusedDeaths is how many deaths the log may count for an entry before all of them are held against it. Its
-	// handler may then be one that freezes a process without ending it, or that crashes it from another goroutine.
+	// MaxExcusedDeaths is the most deaths in the log at which some may be left out for an entry. With more, all count:
+	// its handler may be one that freezes a process without ending it, or that crashes it from another goroutine.
 	MaxExcusedDeaths = 10
 )
 
@@ -97,7 +97,9 @@ func (l *Lanes) harmless(j *job) bool {
 	return l.Harmless != nil && !slices.ContainsFunc(e.Handlers, func(h string) bool { return !l.Harmless(e.Bot, h) })
 }
 
-// updateBlamed updates the count of this node's entries that may have crashed earlier runners.
+// updateBlamed updates the count of this node's entries that may have crashed earlier runners. It goes by the deaths in
+// the log, since the result of deaths changes with this node's links, and it is called only when an entry changes. A
+// count that is too high merely delays suspicion.
 func (l *Lanes) updateBlamed(j *job) {
 	blamed := j.runs != nil && j.entry.Runner == l.Self && j.entry.Deaths >= l.AloneFrom && !l.harmless(j)
 	if blamed == j.blamed {
