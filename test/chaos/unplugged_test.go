@@ -9,7 +9,7 @@ import (
 
 // TestUnplugged has the way from an owner to Discord swallow every packet, in both directions, while Discord's heartbeats
 // are as far from each other as they really are. Its shards are elsewhere long before a heartbeat would have told: the
-// kernel finds out in 8 to 16 s, and the leader moves them after some six more.
+// kernel finds out in 7 to 17 s, and the leader moves them after some six more.
 func TestUnplugged(t *testing.T) {
 	t.Parallel()
 	o := realOptions(t, max(*seedFlag, 1), 35*time.Second)

@@ -26,7 +26,7 @@ const (
 type DialFunc = func(ctx context.Context, network, addr string) (net.Conn, error)
 
 // Dialer wraps dial, so that its TCP connections fail when their peer has been silent for 7 s. A write on an idle
-// connection restarts those 7 s. If dial is nil, the machine's network is used.
+// connection restarts that time, and on Linux raises it to 9 s. If dial is nil, the machine's network is used.
 func Dialer(dial DialFunc) DialFunc {
 	if dial == nil {
 		dial = new(net.Dialer).DialContext

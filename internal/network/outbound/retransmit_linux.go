@@ -11,6 +11,10 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// maxUnacknowledged is how long data may wait for a silent peer. It is longer than maxSilence because the kernel
+// doubles the pause between retransmissions: after an outage of 4 s, the next one may be sent only at 8 s.
+const maxUnacknowledged = 9 * time.Second
+
 // limitRetransmission returns a connection that fails if its peer is silent while data waits to be acknowledged.
 //
 // The socket option TCP_USER_TIMEOUT would do the same, but it also ends a connection whose peer answers and only has
@@ -71,7 +75,7 @@ func (c *watchedConn) check() {
 	switch {
 	case info == nil:
 		c.timer = nil
-	case isSilent(info) && time.Since(c.since) >= maxSilence: // silence before the write doesn't count
+	case isSilent(info) && time.Since(c.since) >= maxUnacknowledged: // silence before the write doesn't count
 		c.timedOut.Store(true)
 		_ = c.SetLinger(0) // or the kernel might deliver a request after the caller has repeated it
 		_ = c.Close()
@@ -97,10 +101,10 @@ func (c *watchedConn) info() (info *unix.TCPInfo) {
 	return info
 }
 
-// isSilent reports whether the peer owes an answer, and has sent nothing for maxSilence. A single unanswered probe of a
-// full window doesn't count: such probes get further apart than maxSilence, so its answer may still be on its way.
+// isSilent reports whether the peer owes an answer, and has sent nothing for maxUnacknowledged. A single unanswered
+// probe of a full window doesn't count: such probes get further apart than that, so its answer may still be on its way.
 func isSilent(info *unix.TCPInfo) bool {
 	owesAnswer := info.Retransmits > 0 || info.Probes > 1
 	silence := time.Duration(min(info.Last_ack_recv, info.Last_data_recv)) * time.Millisecond
-	return owesAnswer && silence >= maxSilence
+	return owesAnswer && silence >= maxUnacknowledged
 }

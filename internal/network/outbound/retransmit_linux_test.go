@@ -64,6 +64,17 @@ func TestOnTheKernelsTCP(t *testing.T) {
 			s.wantTimeout(t, 1)
 		}
 	}
+	shortOutage := func(roundTrip time.Duration) func(*testing.T) {
+		return func(t *testing.T) {
+			s, lab := labSite(t, false, dropNow)
+			lab.Break(netlab.Fault{From: clientSide, To: serverSide, Link: netlab.Link{Delay: roundTrip}})
+			s.mustPost(t, "/", 1)
+			time.Sleep(probeAfter - probeEvery/2)
+			heal := lab.Break(netlab.Fault{From: clientSide, To: serverSide, Link: netlab.Link{Cut: true}})
+			defer time.AfterFunc(4*time.Second, heal).Stop()
+			s.mustPost(t, "/", 1)
+		}
+	}
 	var all sync.WaitGroup // t.Parallel would run only as many as there are cores, and these only wait
 	for name, test := range map[string]func(*testing.T){
 		"dropped before a request in HTTP1": beforeRequest(false),
@@ -75,14 +86,9 @@ func TestOnTheKernelsTCP(t *testing.T) {
 			})
 			s.wantTimeout(t, 1)
 		},
-		"a short outage after an idle time ends no request": func(t *testing.T) {
-			s, lab := labSite(t, false, dropNow)
-			s.mustPost(t, "/", 1)
-			time.Sleep(probeAfter - probeEvery/2)
-			heal := lab.Break(netlab.Fault{From: clientSide, To: serverSide, Link: netlab.Link{Cut: true}})
-			defer time.AfterFunc(4*time.Second, heal).Stop()
-			s.mustPost(t, "/", 1)
-		},
+		"a short outage after an idle time ends no request": shortOutage(0),
+		// At this round trip, the kernel retransmits just before the outage ends, and then only after 7 s.
+		"a short outage on a longer line ends no request": shortOutage(25 * time.Millisecond),
 		"dropped during an upload": func(t *testing.T) {
 			s, _ := labSite(t, true, dropNow)
 			s.wantTimeout(t, upload)
@@ -90,7 +96,7 @@ func TestOnTheKernelsTCP(t *testing.T) {
 		"an upload that the server stops reading goes on": func(t *testing.T) {
 			s, _ := labSite(t, true, func(r *http.Request, _ func()) {
 				_, _ = io.CopyN(io.Discard, r.Body, 1)
-				time.Sleep(maxSilence + 3*time.Second)
+				time.Sleep(maxUnacknowledged + 3*time.Second)
 			})
 			s.mustPost(t, "/fault", upload)
 		},
