@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"strings"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -97,5 +98,15 @@ func TestABusyShellEndsWhenItsTerminalHangsUp(t *testing.T) {
 	}
 	if _, err := p.Kill(t.Context()); err != nil {
 		t.Error(err)
+	}
+}
+
+// An ignored signal is a property of the whole process, so the test above runs once more in a process of its own.
+func TestABusyShellEndsUnderNohupToo(t *testing.T) {
+	t.Parallel()
+	const test = "TestABusyShellEndsWhenItsTerminalHangsUp"
+	out, err := exec.CommandContext(t.Context(), "nohup", os.Args[0], "-test.v", "-test.run", test).CombinedOutput()
+	if err != nil || !strings.Contains(string(out), "--- PASS: "+test) {
+		t.Errorf("%v:\n%s", err, out)
 	}
 }

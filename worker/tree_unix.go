@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"os/exec"
+	"os/signal"
 	"syscall"
 	"time"
 
@@ -30,9 +31,20 @@ type tree struct {
 	strays *strays
 }
 
+// catchIgnoredSignals catches and discards the signals that this process was started to ignore, as by nohup. A child
+// inherits an ignored signal, but not a caught one. The shell of an exec would otherwise outlast its terminal's hangup.
+func catchIgnoredSignals() {
+	for _, s := range []os.Signal{syscall.SIGHUP, syscall.SIGINT} { // Go's runtime leaves only these two ignored
+		if signal.Ignored(s) {
+			signal.Notify(make(chan os.Signal, 1), s)
+		}
+	}
+}
+
 // startTree starts cmd in a session of its own, where a terminal's signals don't reach it, unless that terminal is its
 // standard input.
 func startTree(cmd *exec.Cmd) (*tree, error) {
+	catchIgnoredSignals()
 	cmd.SysProcAttr = processAttributes()
 	if stdin, isFile := cmd.Stdin.(*os.File); isFile {
 		cmd.SysProcAttr.Setctty = term.IsTerminal(int(stdin.Fd()))

@@ -92,6 +92,20 @@ func TestAClosedPipeAndSIGHUPDontKill(t *testing.T) {
 	must(t, n.Wait())
 }
 
+func TestNodeUnderNohupIgnoresSIGHUPAndItsWorkerDoesNot(t *testing.T) {
+	n := startPiped(t, `sh -c 'kill -HUP $$'; echo "hung up: $?"; exec sleep 300`, "nohup")
+	lines := bufio.NewScanner(n.log)
+	for lines.Scan() && !strings.Contains(lines.Text(), `"msg":"hung up: `) {
+		continue
+	}
+	if !strings.Contains(lines.Text(), "hung up: 129") {
+		t.Errorf("SIGHUP hasn't ended a process of the worker: %s", lines.Text())
+	}
+	must(t, n.Process.Signal(syscall.SIGHUP))
+	must(t, n.Process.Signal(syscall.SIGTERM))
+	must(t, n.Wait())
+}
+
 func TestProcess1LeavesNoZombies(t *testing.T) {
 	const container = "unshare --pid --kill-child --mount-proc"
 	if exec.Command("sh", "-c", container+" true").Run() != nil {
