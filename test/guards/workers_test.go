@@ -53,14 +53,14 @@ func workerGuards() []guard {
 			file: "worker/files/scan.go",
 			cut:  "info.Size() >= read.Size()",
 			with: "info.Size() >= 0",
-			test: "TestAJournalThatIsEmptiedWhileItIsRead/wal",
+			test: "TestAChangeJustAfterAReadIsNoticed/emptied",
 		},
 		{
 			name: "files/second-read", protects: "No cut mixes two versions of an open file.",
 			file: "worker/files/scan.go",
 			cut:  "err == nil && now.Sum() == read.Sum()",
 			with: "err == nil && now.Size() >= 0",
-			test: "TestAnOpenFileThatIsChangedWhileItIsRead",
+			test: "TestAChangeJustAfterAReadIsNoticed/overwritten",
 		},
 		{
 			name: "files/watch-again", protects: "Adding a watch again loses no event.",

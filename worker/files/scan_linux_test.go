@@ -3,10 +3,13 @@ package files
 import (
 	"bytes"
 	"os"
+	"path/filepath"
 	"sync"
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // interruptions is how often a test tries to hit a read. It passes whenever the change comes.
@@ -36,6 +39,32 @@ func (n *node) commitDuring(path string, change func() error) {
 	})
 	check(n.t, os.Chmod(n.at(path), 0o600))
 	check(n.t, n.Commit(n.t.Context()))
+}
+
+// The next two tests may miss the read on a busy machine. This one makes their changes at a fixed point.
+func TestAChangeJustAfterAReadIsNoticed(t *testing.T) {
+	for name, c := range map[string]struct{ path, changed string }{
+		"emptied":     {"a.db-wal", ""},
+		"overwritten": {"a.json", "other"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			at := filepath.Join(t.TempDir(), c.path)
+			check(t, os.WriteFile(at, []byte("first"), 0o600))
+			file, err := os.Open(at)
+			check(t, err)
+			defer file.Close()
+			read := &fileset.File{Path: c.path}
+			read.Contents, err = fileset.Read(file, fileset.Contents{})
+			check(t, err)
+			if !isStill(file, read) {
+				t.Error("an unchanged file would be read again")
+			}
+			check(t, os.WriteFile(at, []byte(c.changed), 0o600))
+			if isStill(file, read) {
+				t.Error("the changed file wouldn't be read again")
+			}
+		})
+	}
 }
 
 func TestAJournalThatIsEmptiedWhileItIsRead(t *testing.T) {
