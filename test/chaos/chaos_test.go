@@ -28,10 +28,7 @@ var (
 	seedFlag  = flag.Uint64("seed", 0, "the one seed to run; 0 is as many as -chaos.seeds says, from -chaos.first on")
 	firstFlag = flag.Uint64("chaos.first", 1, "the first of the seeds")
 	seedsFlag = flag.Int("chaos.seeds", 0, "how many seeds run (0: a few fixed ones)")
-	timeFlag  = flag.Duration("chaos.time", 0, "how long faults happen: in all (TestChaos), or a seed (TestSearch)")
-	soakFlag  = flag.Duration("chaos.soak", 0, "how long TestSoak runs (0: not)")
-	loadFlag  = flag.Duration("chaos.load", 0, "how long TestLoad runs (0: a short run)")
-	floodFlag = flag.Int("chaos.flood", 0, "messages a second of TestLoad's flood (0: 5,000, and 500 of a short run)")
+	timeFlag  = flag.Duration("chaos.time", 0, "how long faults happen: in all, or in TestSearch for each seed")
 	nodesFlag = flag.Int("chaos.nodes", 0, "3 or 5 nodes; 0 is 3, and 5 for every fourth seed")
 	rateFlag  = flag.Int("chaos.rate", 0, "messages a second (0: 60, and 6 on the virtual clock)")
 	kindsFlag = flag.String("chaos.kinds", "",
@@ -41,13 +38,10 @@ var (
 	diskFlag = flag.String("chaos.disks", "auto", "lab: each node has a disk that fails; none: the machine's; auto: "+
 		"the lab's where it can be had, and in long runs")
 	listFlag = flag.Bool("chaos.list", false, "print the schedules and run nothing")
-	logsFlag = flag.String("chaos.logs", os.Getenv("BOTNODE_LOGS"),
-		"folder for the logs of runs that fail (default: BOTNODE_LOGS, or else the system's temporary folder)")
 	overFlag = flag.Int("chaos.overlap", 4,
 		"how many of ten faults begin while another lasts; with 0 silences are those of one fault")
 	keepFlag  = flag.Bool("chaos.keep", false, "keep the logs of runs that don't fail, too")
 	againFlag = flag.String("chaos.again", "", "a schedule of pairs of kinds, as in net-leader+net-owner")
-	gapFlag   = flag.Duration("chaos.gap", 3*time.Second, "the longest time between the two faults of a pair")
 
 	spreadFlag = flag.Bool("chaos.spread", false, "on the virtual clock, each seed has a worker with a spread manager")
 )
@@ -116,7 +110,10 @@ func realOptions(t *testing.T, seed uint64, length time.Duration) options {
 		t.Skip("long form: real processes for a quarter of a minute or more")
 	}
 	o := virtualOptions(t, seed, length)
-	o.virtual, o.rate, o.network, o.disks = false, cmp.Or(*rateFlag, 60), network(t), disks(t, *timeFlag > 0)
+	o.virtual = false
+	o.rate = cmp.Or(*rateFlag, 60)
+	o.network = network(t)
+	o.disks = disks(t, false)
 	o.worker = false
 	o.parts = false
 	o.spread = false
@@ -160,8 +157,9 @@ func verdict(t *testing.T, r *run) *result {
 		t.Errorf("seed %d: %d violations; again: %s", r.o.seed, n, again(t, r.o))
 	}
 	if t.Failed() || *keepFlag {
-		r.cluster.Must(os.MkdirAll(cmp.Or(*logsFlag, os.TempDir()), 0o700))
-		dir, err := os.MkdirTemp(*logsFlag, fmt.Sprintf("seed-%d-", r.o.seed))
+		logs := cmp.Or(os.Getenv("BOTNODE_LOGS"), os.TempDir())
+		r.cluster.Must(os.MkdirAll(logs, 0o700))
+		dir, err := os.MkdirTemp(logs, fmt.Sprintf("seed-%d-", r.o.seed))
 		r.cluster.Must(err)
 		r.cluster.Must(r.cluster.keep(dir))
 		t.Logf("logs in %s", dir)
@@ -173,10 +171,13 @@ func verdict(t *testing.T, r *run) *result {
 // again is the command that does a run once more.
 func again(t *testing.T, o options) string {
 	name, _, _ := strings.Cut(t.Name(), "/")
-	length := cmp.Or(map[string]string{"TestSoak": "soak", "TestLoad": "load"}[name], "time")
-	command := fmt.Sprintf("go test ./test/chaos -v -run '%s$' -seed %d -chaos.%s %v -chaos.kinds '%s'",
-		name, o.seed, length, o.length, o.kinds)
-	for _, f := range []string{"nodes", "rate", "flood", "overlap", "again", "gap", "net", "disks", "spread"} {
+	length := o.length
+	if o.flood > 0 { // TestLoad derives the lengths of its runs from the flag
+		length = *timeFlag
+	}
+	command := fmt.Sprintf("go test ./test/chaos -v -run '%s$' -seed %d -chaos.time %v -chaos.kinds '%s'",
+		name, o.seed, length, o.kinds)
+	for _, f := range []string{"nodes", "rate", "overlap", "again", "net", "disks", "spread"} {
 		if f := flag.Lookup("chaos." + f); f.Value.String() != f.DefValue {
 			command += fmt.Sprintf(" -%s=%s", f.Name, f.Value)
 		}
@@ -202,7 +203,8 @@ func seeds(fixed ...uint64) (out []uint64) {
 func schedule(t *testing.T, o options) []fault {
 	t.Helper()
 	if *againFlag != "" {
-		return pairs(o.seed, o.length, *gapFlag, *againFlag)
+		const longestGap = 3 * time.Second // between the two faults of a pair
+		return pairs(o.seed, o.length, longestGap, *againFlag)
 	}
 	if len(chosen(o)) == 0 {
 		withWorker := o
@@ -253,6 +255,7 @@ func TestChaos(t *testing.T) {
 	for _, seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			o := realOptions(t, seed, cmp.Or(*timeFlag/time.Duration(len(seeds)), 12*time.Second))
+			o.disks = disks(t, *timeFlag > 0)
 			if *timeFlag == 0 && o.kinds == "" {
 				o.kinds = "kill,stop,net,rest,dc-c,dc-r"
 			}
@@ -320,33 +323,4 @@ func total(t *testing.T, all []*result) *result {
 			name, len(d), ms(50), ms(90), ms(99), ms(100))
 	}
 	return &sum
-}
-
-// TestSoak runs one seed for long, with all that ends no process, and asserts that
-// what the processes use doesn't grow.
-func TestSoak(t *testing.T) {
-	if *soakFlag == 0 {
-		t.Skip("long form: an hour of faults, by make soak")
-	}
-	o := realOptions(t, max(*seedFlag, 1), *soakFlag)
-	o.soak = true
-	if o.kinds == "" {
-		o.kinds = "stop,dc,rest,net"
-	}
-	try(t, o, schedule(t, o))
-}
-
-// TestLoad has thousands of messages a second counted while a node is killed every
-// ten seconds, in turn the leader, an owner and a follower.
-func TestLoad(t *testing.T) {
-	length, every, rate := 9*time.Second, 3*time.Second, 500
-	if *loadFlag > 0 {
-		length, every, rate = *loadFlag, 10*time.Second, 5000
-	}
-	o := realOptions(t, max(*seedFlag, 1), length)
-	o.flood, o.network = rate, false
-	if *floodFlag > 0 {
-		o.flood = *floodFlag
-	}
-	total(t, []*result{try(t, o, killEvery(o.seed, every, length))})
 }

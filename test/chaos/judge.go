@@ -55,6 +55,10 @@ type result struct {
 	silences   map[string][]time.Duration // by kind
 	violations []string
 
+	// Of an overloaded run.
+	backlog int // messages of the flood that weren't counted yet when the last one was said
+	carried int // messages of the flood that were counted in a second, from the first to the last
+
 	// Of a worker whose listeners run once.
 	interrupted int // runs that the end of their process has cut short
 	neverBegun  int // jobs that were lost with a node before they began

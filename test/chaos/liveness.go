@@ -114,7 +114,7 @@ func (r *run) judgeSilence(who string, silences []span) {
 	for _, s := range silences {
 		d := s.to.Sub(s.from)
 		r.result.silent = max(r.result.silent, d)
-		if d > answerLimit && !r.o.untimed {
+		if d > answerLimit && !r.o.untimed && !r.o.overloaded {
 			r.violate("%s was silent from %.1fs to %.1fs, though a majority could talk",
 				who, r.since(s.from), r.since(s.to))
 		}

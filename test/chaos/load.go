@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
@@ -47,6 +48,46 @@ func (fl *flood) wait(ctx context.Context) {
 		fl.r.violate("the simulator's load: %v", err)
 	}
 	fl.took = time.Since(fl.r.started)
+}
+
+// awaitBacklog waits until the flood is counted and all other messages are answered, for as long as the cluster makes
+// progress. So an answer that the judge then misses is lost, and not merely late.
+func (fl *flood) awaitBacklog(ctx context.Context) {
+	r := fl.r
+	r.result.backlog = fl.n - fl.counted(ctx)
+	handled := 0
+	progressAt := time.Now()
+	for time.Since(progressAt) < drainLimit && sleep(ctx.Done(), 500*time.Millisecond) {
+		counted := fl.counted(ctx)
+		if now := counted + len(r.cluster.Sim.Ledger().Posted()); now > handled {
+			handled = now
+			progressAt = time.Now()
+		}
+		if counted >= fl.n && r.drained(ctx) == nil {
+			took := time.Since(r.started)
+			r.result.carried = int(float64(fl.n) / took.Seconds())
+			r.o.logf("LOAD a backlog of %d messages was worked off in %v; the cluster has carried %d messages/s",
+				r.result.backlog, (took - fl.took).Round(time.Second), r.result.carried)
+			return
+		}
+	}
+	r.violate("the backlog hasn't shrunk for %v: %d of %d messages are counted", drainLimit, fl.counted(ctx), fl.n)
+}
+
+// counted returns how many messages of the flood are counted in the store of the node that is furthest.
+func (fl *flood) counted(ctx context.Context) (most int) {
+	for _, n := range fl.r.cluster.nodes {
+		items, _ := n.client.KVList(ctx, "chatter/") // a node that is still starting has counted nothing
+		sum := 0
+		for _, item := range items {
+			if !strings.HasSuffix(item.Key, "/sum") {
+				count, _ := strconv.Atoi(string(item.Value)) // the judge checks each value
+				sum += count
+			}
+		}
+		most = max(most, sum)
+	}
+	return most
 }
 
 // want returns the counts and sums that the store must have for each guild. The simulator numbers the messages and goes

@@ -29,6 +29,7 @@ type options struct {
 	nodes, shards int
 	rate          int    // messages a second, each of which is answered
 	flood         int    // more messages a second, which are only counted; 0 for none
+	overloaded    bool   // the flood is more than the cluster can carry, so silences aren't judged
 	kinds         string // beginnings of names, "" for all
 	virtual       bool   // on the virtual clock, and not as real processes
 	network       bool   // the network can break
@@ -170,6 +171,9 @@ func (o options) discordOptions() sim.Options {
 		replay = loadReplay
 		sent = 1 // the record of sent events is needed only in runs in which Discord ends a session
 	}
+	if o.overloaded {
+		replay = -1 // Discord drops nothing, so whatever is missing was lost by the cluster
+	}
 	discord := sim.Options{
 		Shards: o.shards, MaxConcurrency: o.shards, Guilds: guilds, ReplayBuffer: replay, Members: 20,
 		GlobalLimit: -1, NoRouteLimits: true, CommandLimit: -1, HeartbeatInterval: cmp.Or(o.beat, 5*time.Second),
@@ -222,6 +226,9 @@ func begin(t *testing.T, o options) *run {
 		o.seed, o.nodes, o.shards, o.rate, o.length, o.network, o.worker, o.parts, o.reruns, o.http2, discord.Switches)
 	if o.worker {
 		r.deployFirst(t)
+	}
+	if o.soak {
+		r.cluster.OK(names[0], "config", "set", fmt.Sprint("retain_bytes=", retainedInSoak(o.length)))
 	}
 	wait.For(t, "the bot keeps time", func() error { return r.keepsTime(t.Context()) })
 	wait.For(t, "the cluster is well", func() error { return r.healthy(t.Context()) })
@@ -296,6 +303,9 @@ func (r *run) during(ctx context.Context, trouble func(context.Context)) {
 	trouble(ctx)
 	r.inject(sim.Fault{Kind: "clear"})
 	load.Wait()
+	if r.o.overloaded {
+		r.flood.awaitBacklog(ctx)
+	}
 	r.judge(ctx)
 	cancel()
 	wg.Wait()

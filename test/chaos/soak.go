@@ -12,6 +12,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/botnode/botnode/fsm"
 )
 
 // soakEvery is how often resources are looked at.
@@ -22,7 +24,7 @@ type use struct {
 	pid                     int
 	at                      time.Duration
 	goroutines, files, heap float64
-	resident                float64
+	anonymous               float64 // bytes; see anonymousMemory
 }
 
 // soak watches the resources that the nodes' processes use during a long run, to find leaks.
@@ -59,18 +61,26 @@ func (n *node) use(ctx context.Context) (u use, err error) {
 		return u, err
 	}
 	u.files = float64(len(files))
-	b, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid)) // proc(5): the second field, in pages
-	if err != nil {
+	if u.anonymous, err = anonymousMemory(pid); err != nil {
 		return u, err
-	}
-	if f := strings.Fields(string(b)); len(f) > 1 {
-		pages, _ := strconv.ParseFloat(f[1], 64)
-		u.resident = pages * float64(os.Getpagesize())
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	return u, n.metrics(ctx, map[string]*float64{"go_goroutines": &u.goroutines,
 		"go_memstats_heap_inuse_bytes": &u.heap})
+}
+
+// anonymousMemory returns the bytes of a process's resident memory that no file backs. The pages of a mapped file, such
+// as bbolt's, are no leak: the kernel takes them back when memory is short.
+func anonymousMemory(pid int) (float64, error) {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	if err != nil {
+		return 0, err
+	}
+	_, rest, _ := strings.Cut(string(status), "\nRssAnon:")
+	var kibibytes float64
+	_, err = fmt.Sscan(rest, &kibibytes)
+	return kibibytes * 1024, err
 }
 
 // metrics reads some of /metrics.
@@ -94,15 +104,24 @@ func (n *node) metrics(ctx context.Context, want map[string]*float64) error {
 	return lines.Err()
 }
 
-// full is how long a run must be for its memory to be judged. Until then memory grows for a good reason: the events
-// that are retained for readers haven't reached their bound.
-const full = 20 * time.Minute
+// shortSoak is how long a run must be for its memory to be judged. In a shorter one, the nodes' bounded buffers are
+// still filling.
+const shortSoak = 10 * time.Minute
+
+// retainedInSoak returns the retain_bytes of a soak. The events that are kept for readers have to reach that bound in
+// the first quarter of the run, or they would look like a leak. So only a soak of an hour has the whole default.
+func retainedInSoak(length time.Duration) int64 {
+	return int64(float64(fsm.DefaultConfig().RetainBytes) * min(length.Hours(), 1))
+}
 
 // judge compares each process's lowest use in the second quarter of the run with its lowest use in the last quarter. A
 // peak leaves the lowest use alone, while a leak raises it.
 func (s *soak) judge() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if len(s.uses) < s.r.o.nodes {
+		s.r.violate("only %d of %d nodes could be measured", len(s.uses), s.r.o.nodes)
+	}
 	for id, uses := range s.uses {
 		for _, x := range []struct {
 			what          string
@@ -113,13 +132,13 @@ func (s *soak) judge() {
 			{"goroutines", func(u use) float64 { return u.goroutines }, 1.1, 20, false},
 			{"files", func(u use) float64 { return u.files }, 1.1, 10, false},
 			{"heap bytes", func(u use) float64 { return u.heap }, 1.3, 32 << 20, true},
-			{"resident bytes", func(u use) float64 { return u.resident }, 1.3, 48 << 20, true},
+			{"anonymous bytes", func(u use) float64 { return u.anonymous }, 1.3, 48 << 20, true},
 		} {
 			low := lows(uses, s.r.o.length, x.of)
 			s.r.o.logf("SOAK %s: %s, least of each eighth: %.0f", id, x.what, low)
 			early := min(low[2], low[3])
 			late := min(low[6], low[7])
-			isJudged := !x.long || s.r.o.length >= full
+			isJudged := !x.long || s.r.o.length >= shortSoak
 			if isJudged && late > early*x.times+x.beside {
 				s.r.violate("%s: %s grow: at least %.0f in the second quarter, %.0f in the last",
 					id, x.what, early, late)

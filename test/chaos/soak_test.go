@@ -3,11 +3,24 @@
 package chaos
 
 import (
+	"cmp"
 	"testing"
 	"time"
 )
 
-// TestSoakFindsGrowth: goroutines that grow without end are found, a spike or
+// TestSoak runs one seed for long, with all faults that end no process, and asserts that what the processes use doesn't
+// grow.
+func TestSoak(t *testing.T) {
+	if *timeFlag == 0 {
+		t.Skip("long form: ten minutes of faults, by `make soak`")
+	}
+	o := realOptions(t, max(*seedFlag, 1), *timeFlag)
+	o.soak = true
+	o.kinds = cmp.Or(o.kinds, "stop,dc,rest,net")
+	try(t, o, schedule(t, o))
+}
+
+// TestSoakFindsGrowth: goroutines and memory that grow without end are found, a spike or
 // another process's use is not.
 func TestSoakFindsGrowth(t *testing.T) {
 	for name, tt := range map[string]struct {
@@ -16,6 +29,7 @@ func TestSoakFindsGrowth(t *testing.T) {
 	}{
 		"flat":    {false, func(int) use { return use{goroutines: 100} }},
 		"growing": {true, func(i int) use { return use{goroutines: float64(100 + 10*i)} }},
+		"leaking": {true, func(i int) use { return use{anonymous: float64((100 + 10*i) << 20)} }},
 		"spikes":  {false, func(i int) use { return use{goroutines: float64(100 + 1000*(i%2))} }},
 		"restarted": {false, func(i int) use {
 			if i < 8 {
@@ -25,11 +39,11 @@ func TestSoakFindsGrowth(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := &run{o: options{length: 32 * time.Minute, logf: t.Logf}, started: time.Now()}
+			r := &run{o: options{length: shortSoak, logf: t.Logf}, started: time.Now()}
 			s := &soak{r: r, uses: map[string][]use{}}
 			for i := range 32 {
 				u := tt.at(i)
-				u.at = time.Duration(i) * time.Minute
+				u.at = time.Duration(i) * shortSoak / 32
 				s.uses["joe"] = append(s.uses["joe"], u)
 			}
 			s.judge()

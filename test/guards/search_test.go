@@ -47,7 +47,7 @@ func TestSearchFindsMissingGuards(t *testing.T) {
 		guards = append(guards, g)
 	}
 	if !strings.Contains(flag.Lookup("test.run").Value.String(), "TestSearchFinds") {
-		t.Skip("long form: hundreds of seeds, by make chaos")
+		t.Skip("long form: hundreds of seeds, by `.ci/scheduled searched-guards`")
 	}
 	b, err := buildTests(t, guards)
 	if err != nil {
@@ -71,11 +71,11 @@ func TestSearchFindsMissingGuards(t *testing.T) {
 // search returns what one seed prints without the guard.
 func (b *built) search(t *testing.T, s searchedGuard, seed int) string {
 	t.Helper()
-	args := []string{"-test.v", "-test.run", "^TestSearch$", "-seed", fmt.Sprint(seed), "-chaos.logs", t.TempDir()}
+	args := []string{"-test.v", "-test.run", "^TestSearch$", "-seed", fmt.Sprint(seed)}
 	binary := filepath.Join(b.dirs[searchPackage], "chaos.test")
 	cmd := exec.CommandContext(t.Context(), binary, append(args, strings.Fields(s.flags)...)...)
 	cmd.Dir = filepath.Join(root, searchPackage)
-	cmd.Env = append(os.Environ(), switchVar+"="+s.guard, "GOMAXPROCS=1")
+	cmd.Env = append(os.Environ(), switchVar+"="+s.guard, "GOMAXPROCS=1", "BOTNODE_LOGS="+t.TempDir())
 	out, err := cmd.CombinedOutput()
 	if err != nil && !strings.Contains(string(out), "VIOLATION") {
 		t.Fatalf("seed %d has ended without a violation: %v\n%s", seed, err, tail(string(out)))
