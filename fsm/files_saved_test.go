@@ -112,7 +112,7 @@ func TestNothingIsSavedUnderOlderRules(t *testing.T) {
 	b.put(filesOf("data/b", "x"), "data")
 	b.wantFiles(filesOf("data/a.db", "1", "data/a.db-wal", "2", "data/b", "x"))
 	if b.state.anySavedFiles() {
-		t.Error("the last release couldn't read this state")
+		t.Error("version 0.2 couldn't read this state")
 	}
 }
 

@@ -5,6 +5,8 @@ import "fmt"
 // KnownRules is the newest version of the rules that this code implements. The rules are a number in the state that
 // selects the effects of commands, so that nodes of two versions apply the log alike during an upgrade. A node that
 // meets newer rules in a log or a snapshot stops: see NewerRulesError.
+//
+// Rules 10 are released, with version 0.3. So a new command or effect needs rules 11.
 const KnownRules = 10
 
 // rulesOf maps the later kinds of command to the rules that added them. An older node would stop at a kind that it

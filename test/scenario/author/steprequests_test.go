@@ -157,7 +157,7 @@ func TestStepLeavesTheHandlersRandomNumbers(t *testing.T) {
 	})
 }
 
-// Under rules 8 the requests have the names that the last release gives them.
+// Under rules 8 the requests have the names that version 0.2b gives them.
 func TestEventFromBeforeAnUpgradeKeepsItsNames(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		var inside atomic.Bool
