@@ -47,6 +47,9 @@ func releasedHostIsRead(t *testing.T, folder, commit string) {
 		Settings: map[string]string{"BOTNODE_DISCORD_API": "http://10.177.0.1:7400/api/v10", "ODD": `a "b" \c`},
 		Version:  m.record.Version, Committed: m.record.Committed,
 	}
+	if commit != "fdcbf547" { // later releases give a new cluster daily backups
+		want.Settings["BOTNODE_BACKUP_DAILY"] = "true"
+	}
 	if !reflect.DeepEqual(m.record, want) {
 		t.Errorf("the record is\n%+v, want\n%+v", m.record, want)
 	}

@@ -23,6 +23,7 @@ import (
 	"github.com/botnode/botnode/internal/process"
 	"github.com/botnode/botnode/internal/testkit/labtest"
 	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/lab"
@@ -37,14 +38,50 @@ func isEarly(folder string) bool {
 // hasDeploys is true for the releases that had `botnode deploy` and `--files`.
 func hasDeploys(folder string) bool { return !isEarly(folder) && filepath.Base(folder) != "b27c8bef" }
 
+// runsListenersOnce is true for the releases whose state knows which events a worker may have begun.
+func runsListenersOnce(folder string) bool {
+	return hasVariables(folder) && filepath.Base(folder) != "fdcbf547"
+}
+
 // archives returns the data directory of each release.
 func archives(t *testing.T) []string {
 	t.Helper()
 	all, err := filepath.Glob("testdata/*/released.tar.zst")
-	if err != nil || len(all) < 5 {
+	if err != nil || len(all) < 6 {
 		t.Fatalf("the releases are %q: %v", all, err)
 	}
 	return all
+}
+
+// foldersNamed returns the folders of a name inside the releases' folders. The last release has each kind.
+func foldersNamed(t *testing.T, name string) []string {
+	t.Helper()
+	all, err := filepath.Glob("testdata/*/" + name)
+	if !slices.Contains(all, filepath.Join("testdata", testproc.LastRelease, name)) {
+		t.Fatalf("the last release has no folder %s, only %q do: %v", name, all, err)
+	}
+	return all
+}
+
+// eachDirectory runs a test with joe on the directory in each folder of a name, with his log in either store.
+func eachDirectory(t *testing.T, name string, test func(t *testing.T, n joe, folder string)) {
+	t.Helper()
+	for _, folder := range foldersNamed(t, name) {
+		for _, kind := range store.Kinds {
+			atItsTime(t, releaseOf(folder)+"/"+string(kind), folder, func(t *testing.T) {
+				n, _ := start(t, unpack(t, folder), kind)
+				test(t, n, folder)
+			})
+		}
+	}
+}
+
+// eachBackup runs a test with joe after a restore of the backup in each folder of a name.
+func eachBackup(t *testing.T, name string, test func(t *testing.T, n joe, folder string)) {
+	t.Helper()
+	for _, folder := range foldersNamed(t, name) {
+		atItsTime(t, releaseOf(folder), folder, func(t *testing.T) { test(t, restore(t, folder), folder) })
+	}
 }
 
 // eachRelease runs a test with the folder of each release.
@@ -160,7 +197,8 @@ func holds(t *testing.T, n joe, folder string, all bool) {
 
 // TestReleasedDirectoryOpens: a node starts on the directory of the released program, with its log in either store.
 // Soon nothing of it is in clear any more, and it still holds the same. A worker gets the events that the released
-// program's worker hadn't finished, those of the snapshot and those of the log.
+// program's worker hadn't finished, those of the snapshot and those of the log, unless the state knows that they had
+// begun. Then they count as interrupted.
 func TestReleasedDirectoryOpens(t *testing.T) {
 	for _, kind := range store.Kinds {
 		t.Run(string(kind), func(t *testing.T) {
@@ -182,7 +220,14 @@ func directoryOpens(t *testing.T, folder string, kind store.Kind) {
 		t.Error("a message is still in clear")
 	}
 	holds(t, n, folder, true)
-	if !isEarly(folder) {
+	if runsListenersOnce(folder) {
+		n.workerRuns(t)
+		n.View(func(s *fsm.State) {
+			if got := s.Bot("default").Interrupted; got != 4 {
+				t.Errorf("%d events were interrupted, want 4", got)
+			}
+		})
+	} else if !isEarly(folder) {
 		n.workerRuns(t, "!hang before 2", "!hang before 4", "!hang after 2", "!hang after 4")
 	}
 }

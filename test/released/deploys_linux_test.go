@@ -18,6 +18,7 @@ func TestMain(m *testing.M) { os.Exit(testcluster.Main(m)) }
 // TestReleasedDeploysRun: a process of today's program gets a release's directory or its backup, and an empty working
 // directory. It runs the code that was deployed last on the replicated files, and rolls back to the code before.
 func TestReleasedDeploysRun(t *testing.T) {
+	t.Parallel()
 	for _, archive := range archives(t) {
 		folder := filepath.Dir(archive)
 		if !hasDeploys(folder) {
@@ -35,6 +36,7 @@ const (
 )
 
 func deploysOfDirectoryRun(t *testing.T, folder string) {
+	t.Parallel()
 	c := newMachine(t)
 	c.Nodes["joe"].Addr = "127.0.0.1:17101" // as in write-data
 	c.startOn(unpack(t, folder), readToken(t, folder, "admin-token"))
@@ -44,9 +46,7 @@ func deploysOfDirectoryRun(t *testing.T, folder string) {
 // readToken returns a token of a release's cluster.
 func readToken(t *testing.T, folder, name string) string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(folder, name))
-	must(t, err)
-	return strings.TrimSpace(string(text))
+	return strings.TrimSpace(readText(t, folder, name))
 }
 
 // startOn starts joe on his directory in dir, and connects his bot to this machine's Discord.
@@ -61,7 +61,15 @@ func (c machine) startOn(dir, adminToken string) {
 }
 
 func deploysOfBackupRun(t *testing.T, folder string) {
+	t.Parallel()
 	c := newMachine(t, "--hold-bots")
+	c.runsAndRollsBack(c.startFromBackup(folder), notesBefore)
+}
+
+// startFromBackup starts joe, who must hold his bots, restores a folder's backup, and connects its bot to this
+// machine's Discord.
+func (c machine) startFromBackup(folder string) (deployToken string) {
+	c.T.Helper()
 	c.Restart("joe")
 	c.OK("joe", "wait", "--for", "nodes=1")
 	c.Admin = strings.TrimSpace(c.OK("joe", "admin-token", "create", "ops", "--right", "admin"))
@@ -69,7 +77,7 @@ func deploysOfBackupRun(t *testing.T, folder string) {
 	c.OK("joe", "backup", "restore", "--yes", filepath.Join(folder, "released.backup"))
 	c.OK("joe", "config", "set", "discord_api="+c.Sim.APIURL())
 	c.OK("joe", "release")
-	c.runsAndRollsBack(deployer, notesBefore)
+	return deployer
 }
 
 // machine has a simulated Discord, and joe as a process.

@@ -19,22 +19,32 @@ func holdsFiles(t *testing.T, n joe, folder string, all bool) {
 	if all {
 		sums = "after.sha256"
 	}
-	want, err := os.ReadFile(filepath.Join(folder, sums))
-	must(t, err)
 	var files fsm.Files
 	n.View(func(s *fsm.State) { files = s.Bot("default").Files })
-	var got []byte
-	for file := range files.Set.All() {
-		if file.Kind != fileset.Folder {
-			got = fmt.Appendf(got, "%x  %s\n", sha256.Sum256(files.Set.Contents(file.Path).Bytes()), file.Path)
-		}
-	}
-	if string(got) != string(want) {
+	if got, want := sumsOf(files.Set), readText(t, folder, sums); got != want {
 		t.Errorf("the files are\n%swant\n%s", got, want)
 	}
 	if want := []string{"data", "notes.json"}; !slices.Equal(files.Paths, want) {
 		t.Errorf("the replicated paths are %q, want %q", files.Paths, want)
 	}
+}
+
+// sumsOf returns what sha256sum prints for the files of a set.
+func sumsOf(set fileset.Set) string {
+	var sums []byte
+	for file := range set.All() {
+		if file.Kind != fileset.Folder {
+			sums = fmt.Appendf(sums, "%x  %s\n", sha256.Sum256(set.Contents(file.Path).Bytes()), file.Path)
+		}
+	}
+	return string(sums)
+}
+
+func readText(t *testing.T, folder, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(folder, name))
+	must(t, err)
+	return string(text)
 }
 
 // holdsReleases checks the releases that write-data has deployed. The third came after the backup.

@@ -11,9 +11,16 @@
 // From fdcbf547 on both have variables too, and there are two more folders. The folder parts has the directory and the
 // backup of a worker with two parts. The folder project has what `botnode setup` has left on a laptop and on a host.
 //
+// From ed567a7f on there are two further folders with a directory and a backup. The folder settings has a worker with
+// replicated settings, saved files and their sums, and releases that have a command. The folder manager has a
+// ShardingManager that is spread.
+//
 // A new release is added as root, in a checkout of its commit, before Version is raised. The lists are replaced only
 // by ones that contain them:
 //
+//	test/clients/install
 //	test/released/write-data COMMIT
 //	go test ./test/released -release -run 'GoAPI|Operators'
+//
+// Its commit then becomes testproc.LastRelease, and test/integration/goback_test.go lists the release before it.
 package released

@@ -9,19 +9,8 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/consensus/store"
 	"github.com/botnode/botnode/fsm"
 )
-
-// partsFolders returns the folders that write-parts has written.
-func partsFolders(t *testing.T) []string {
-	t.Helper()
-	all, err := filepath.Glob("testdata/*/parts")
-	if err != nil || len(all) == 0 {
-		t.Fatalf("no release has parts: %v", err)
-	}
-	return all
-}
 
 // TestReleasedPartsOpen: each part of a released directory still awaits exactly the events that it hadn't finished,
 // those of the snapshot and those of the log.
@@ -30,33 +19,41 @@ func TestReleasedPartsOpen(t *testing.T) {
 		"0-1": {"!hang before 1", "!hang after 1"},
 		"2-3": {"!hang before 2", "!hang before 3", "!hang after 2", "!hang after 3"},
 	}
-	for _, folder := range partsFolders(t) {
-		for _, kind := range store.Kinds {
-			atItsTime(t, releaseOf(folder)+"/"+string(kind), folder, func(t *testing.T) {
-				n, _ := start(t, unpack(t, folder), kind)
-				holdsParts(t, n, folder)
-				if got := n.awaitedByParts(t); !reflect.DeepEqual(got, want) {
-					t.Errorf("the parts await %q, want %q", got, want)
-				}
-			})
-		}
-	}
+	eachDirectory(t, "parts", func(t *testing.T, n joe, folder string) {
+		holdsRanges(t, n, folder)
+		n.partsAwait(t, want)
+	})
 }
 
 // TestReleasedPartsAreRestored: a restore runs no old events, so the three that the parts hadn't finished are lost.
 func TestReleasedPartsAreRestored(t *testing.T) {
-	for _, folder := range partsFolders(t) {
-		atItsTime(t, releaseOf(folder), folder, func(t *testing.T) {
-			n := restore(t, folder)
-			holdsParts(t, n, folder)
-			var lost uint64
-			n.View(func(s *fsm.State) {
-				s.Bot("default").WorkerConsumers(func(c *fsm.Consumer) { lost += c.Lost })
-			})
-			if awaited := n.awaitedByParts(t); lost != 3 || len(awaited) > 0 {
-				t.Errorf("the parts have lost %d events, and await %q; want 3 and none", lost, awaited)
-			}
-		})
+	eachBackup(t, "parts", func(t *testing.T, n joe, folder string) {
+		holdsRanges(t, n, folder)
+		n.partsHaveLost(t, 3)
+	})
+}
+
+func holdsRanges(t *testing.T, n joe, folder string) {
+	t.Helper()
+	holdsParts(t, n, folder, "2/4", fsm.FromSetting)
+	n.hasVariables(t, 1, "PORT=808{part}")
+}
+
+func (n joe) partsAwait(t *testing.T, want map[string][]string) {
+	t.Helper()
+	if got := n.awaitedByParts(t); !reflect.DeepEqual(got, want) {
+		t.Errorf("the parts await %q, want %q", got, want)
+	}
+}
+
+func (n joe) partsHaveLost(t *testing.T, want uint64) {
+	t.Helper()
+	var lost uint64
+	n.View(func(s *fsm.State) {
+		s.Bot("default").WorkerConsumers(func(c *fsm.Consumer) { lost += c.Lost })
+	})
+	if awaited := n.awaitedByParts(t); lost != want || len(awaited) > 0 {
+		t.Errorf("the parts have lost %d events, and await %q; want %d and none", lost, awaited, want)
 	}
 }
 
@@ -64,7 +61,7 @@ func TestReleasedPartsAreRestored(t *testing.T) {
 func releaseOf(folder string) string { return filepath.Base(filepath.Dir(folder)) }
 
 // holdsParts compares the parts with those that the released program has listed in its status.
-func holdsParts(t *testing.T, n joe, folder string) {
+func holdsParts(t *testing.T, n joe, folder, setting string, source fsm.PartSource) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(folder, "parts.json"))
 	must(t, err)
@@ -77,11 +74,12 @@ func holdsParts(t *testing.T, n joe, folder string) {
 	}
 	n.View(func(s *fsm.State) {
 		b := s.Bot("default")
-		if b.Config.WorkerParts != "2/4" || b.Releases.Current != 1 {
-			t.Errorf("worker_parts is %q, and the release %d; want 2/4 and 1", b.Config.WorkerParts, b.Releases.Current)
+		if b.Config.WorkerParts != setting || b.Releases.Current != 1 {
+			t.Errorf("worker_parts is %q, and the release %d; want %s and 1",
+				b.Config.WorkerParts, b.Releases.Current, setting)
 		}
 		b.WorkerConsumers(func(c *fsm.Consumer) {
-			if c.Source == fsm.FromSetting {
+			if c.Source == source {
 				got = append(got, api.WorkerPart{
 					Name: c.Shards.String(), Shards: slices.Clone(c.Shards.IDs), TotalShards: c.Shards.Total,
 					Version: c.Version, Started: c.Started,
@@ -92,7 +90,6 @@ func holdsParts(t *testing.T, n joe, folder string) {
 	if len(got) != 2 || !reflect.DeepEqual(got, want) {
 		t.Errorf("the parts are\n%+v, want\n%+v", got, want)
 	}
-	n.hasVariables(t, 1, "PORT=808{part}")
 }
 
 // awaitedByParts returns the messages that each part has yet to finish, by the part's name.

@@ -14,11 +14,7 @@ import (
 // TestReleasedProjectOpens: the project file and the private folder of a release's `botnode setup` are read whole.
 // The host's record is tested in cli/setup, and a restore of the project's backup in test/setup.
 func TestReleasedProjectOpens(t *testing.T) {
-	folders, err := filepath.Glob("testdata/*/project")
-	if err != nil || len(folders) == 0 {
-		t.Fatalf("no release has a project: %v", err)
-	}
-	for _, folder := range folders {
+	for _, folder := range foldersNamed(t, "project") {
 		t.Run(releaseOf(folder), func(t *testing.T) { projectOpens(t, folder) })
 	}
 }
@@ -49,6 +45,11 @@ func projectOpens(t *testing.T, folder string) {
 		Dir: secrets.Dir, Hosts: []string{"admin@a"}, Cluster: text("cluster"),
 		AdminToken: text("admin_token"), DeployToken: text("deploy_token"), BotToken: "released.bots.token",
 		NodeSettings: map[string]string{"BOTNODE_DISCORD_API": "http://10.177.0.1:7400/api/v10", "ODD": `a "b" \c`},
+	}
+	if releaseOf(folder) != "fdcbf547" { // later releases store more
+		want.NodeSettings["BOTNODE_BACKUP_DAILY"] = "true"
+		want.BotName = "simbot"
+		want.Folder = text("folder")
 	}
 	if !reflect.DeepEqual(secrets, want) || !secrets.MadeFor(file.Hosts[0]) {
 		t.Errorf("the secrets are\n%+v, want\n%+v", secrets, want)

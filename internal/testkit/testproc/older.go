@@ -8,6 +8,9 @@ import (
 	"testing"
 )
 
+// LastRelease is the commit of the newest released version.
+const LastRelease = "ed567a7f"
+
 // building keeps two tests from building one commit.
 var building sync.Mutex
 
