@@ -11,6 +11,7 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/testkit/testcluster"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
@@ -27,11 +28,11 @@ type release struct {
 }
 
 // lastRelease is the newest release. Its rules may still be those of the present program.
-var lastRelease = release{"fdcbf547", 9}
+var lastRelease = release{testproc.LastRelease, 10}
 
 // The releases that have `botnode deploy`, and all to which a cluster can go back.
 var (
-	releasesWithDeploys = []release{{"b21134f0", 8}, lastRelease}
+	releasesWithDeploys = []release{{"b21134f0", 8}, {"fdcbf547", 9}, lastRelease}
 	releasesToGoBackTo  = append([]release{{heldRelease, heldRules}, {"b27c8bef", 7}}, releasesWithDeploys...)
 )
 

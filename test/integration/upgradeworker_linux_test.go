@@ -4,9 +4,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/testkit/testcluster"
 	"github.com/botnode/botnode/internal/testkit/testproc"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -41,13 +43,36 @@ func goBackWithADeployedWorker(t *testing.T, old string, rules uint64) {
 	c := newDeployed(t, old, fmt.Sprint("BOTNODE_HOLD_RULES=", rules))
 	c.replaceAll(present, "one")
 	c.rulesAreHeld(rules)
-	c.deploy("two")
+	useStored := func() {}
+	if rules >= fsm.RulesSavedFiles {
+		useStored = c.deployAndSaveFiles("two")
+	} else {
+		c.deploy("two")
+	}
 	c.OK("joe", "forget", "--yes", "--user", "1") // nobody has this id: it only has each node write a snapshot
 	c.waitSnapshots()
 	c.replaceAll(old, "two")
+	useStored()
 	c.asDeployer("rollback")
 	c.serves("one")
 	c.Intact()
+}
+
+// deployAndSaveFiles deploys with a setting and a migration, to store what rules 10 have added. The result reads the
+// setting and restores the files, with whichever program the nodes run by then.
+func (c *deployed) deployAndSaveFiles(release string) (use func()) {
+	c.T.Helper()
+	c.OK("joe", "config", "set", "worker_drain_timeout=32s")
+	c.deploy(release, "--migrate", "echo >>notes.json")
+	saved := slices.Clone(c.notes[:len(c.notes)-1]) // the last note came after the migration
+	return func() {
+		c.T.Helper()
+		settings := strings.Join(strings.Fields(c.OK("joe", "config", "get")), " ")
+		c.Wants("the settings", 0, 0, settings, "worker_drain_timeout 32s")
+		c.OK("joe", "files", "restore", "--yes", "saved-1")
+		c.notes = saved
+		c.serves(release)
+	}
 }
 
 // deployed is three nodes that run test/released's bot, each in a working directory of its own.
@@ -90,14 +115,14 @@ func (c *deployed) asDeployer(args ...string) {
 	c.Admin = admin
 }
 
-func (c *deployed) deploy(name string) {
+func (c *deployed) deploy(name string, flags ...string) {
 	c.T.Helper()
 	code, err := os.ReadFile("../released/testdata/bot.py")
 	c.Must(err)
 	dir := c.T.TempDir()
 	c.Must(os.WriteFile(filepath.Join(dir, "bot.py"), code, 0o600))
 	c.Must(os.WriteFile(filepath.Join(dir, "release.py"), fmt.Appendf(nil, "NAME = %q\n", name), 0o600))
-	c.asDeployer("deploy", dir)
+	c.asDeployer(append([]string{"deploy", dir}, flags...)...)
 	c.serves(name)
 }
 

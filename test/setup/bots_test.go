@@ -18,8 +18,8 @@ import (
 )
 
 const (
-	// lastRelease is the commit of the last version that knows only one bot on a machine.
-	lastRelease = "fdcbf547"
+	// oneBotRelease is the commit of the last version that knows only one bot on a machine.
+	oneBotRelease = "fdcbf547"
 	// pm2Folder is where the user guest on the server a has the bot in discord.js.
 	pm2Folder = "/home/guest/notes"
 	// pm2Command ends the command line of that bot's first setup.
@@ -117,9 +117,9 @@ func TestTwoBotsShareThreeMachines(t *testing.T) {
 	py.hasLeftNothing()
 }
 
-func TestAMachineOfTheLastReleaseTakesASecondBot(t *testing.T) {
+func TestAMachineOfAnOlderReleaseTakesASecondBot(t *testing.T) {
 	longForm(t)
-	released := testproc.Older(t, "../..", lastRelease)
+	released := testproc.Older(t, "../..", oneBotRelease)
 	oldSite := newSiteWith(t, sshlab.Options{Servers: 1, Systemd: true}, newToken()).withPythonBot()
 	newSite := oldSite.anotherSite().withPM2Bot()
 	const often = "--node-env BOTNODE_BACKUP_EVERY=5s " // so that there are backups to keep from the other bot
@@ -147,7 +147,7 @@ func TestAMachineOfTheLastReleaseTakesASecondBot(t *testing.T) {
 	})
 	old.cannotRead(added)
 	added.cannotRead(old)
-	added.isUndisturbedBy("a deploy by the last release", func() { old.run(0, released+" deploy --now") })
+	added.isUndisturbedBy("a deploy by the older release", func() { old.run(0, released+" deploy --now") })
 	now, _ := old.versions()
 	added.isUndisturbedBy("an upgrade", func() { old.upgrade(now) })
 	old.end()
