@@ -54,8 +54,13 @@ type cluster struct {
 func newCluster(s *site, o setup) *cluster {
 	s.T.Helper()
 	c := &cluster{site: s, setup: o, calls: &recording{path: s.path("worker.calls")}}
+	perSecond := rest.Unlimited
+	if s.hasRateLimits {
+		// This is the default at discord.com. At any other address, the default applies only after a global 429.
+		perSecond = globalLimit
+	}
 	c.Config = c.File("botnode.yaml",
-		fmt.Sprintf("bots: {default: {discord_api: %q, rest_per_second: %d}}\n", s.Sim.APIURL(), rest.Unlimited))
+		fmt.Sprintf("bots: {default: {discord_api: %q, rest_per_second: %d}}\n", s.Sim.APIURL(), perSecond))
 	c.Token, c.Proxies = "", o.command == nil // the token is where the bot has always had it
 	if o.dir != "" {
 		c.System = testcluster.Real{Net: c.System.(testcluster.Real).Net, Dir: o.dir}

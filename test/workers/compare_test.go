@@ -30,6 +30,7 @@ const (
 // TestNoWorseThanAPlainSupervisor runs each kind of bot under both. The short form makes only a kind's first stop.
 func TestNoWorseThanAPlainSupervisor(t *testing.T) {
 	t.Parallel()
+	useRateLimits(t)
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		t.Parallel()
 		line := strings.Replace(strings.Join(command, " "), "bot.", "kinds.", 1)
@@ -75,7 +76,7 @@ type botRun struct {
 }
 
 func newBotRun(t *testing.T, k kind, command []string, how string, botnode bool) *botRun {
-	s := newSite(t, 1)
+	s := newSite(t, 4) // a channel takes only one message a second
 	x := &botRun{site: s, how: how}
 	s.File("settings.json", "[]")
 	s.Env = append(s.Env, "KIND="+k.name)
@@ -128,7 +129,7 @@ func (x *botRun) startNodes(o setup) {
 
 func (x *botRun) startPlain(command []string) {
 	x.calls = &recording{path: x.path("worker.calls")}
-	env := x.directEnv(x.calls)
+	env := x.directEnv(command, x.calls)
 	x.start = func() {
 		x.spawn("plain", testcluster.Discord, testproc.Options{Path: command[0], Args: command[1:], Env: env})
 	}

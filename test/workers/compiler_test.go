@@ -21,6 +21,7 @@ func slowCompiler() (work time.Duration, flags []string) {
 // There is no release to go back to, and no other node would compile faster.
 func TestBotThatCompilesForLongStarts(t *testing.T) {
 	t.Parallel()
+	useRateLimits(t)
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		command = withProgram(command, "compiles")
 		_, flags := slowCompiler()

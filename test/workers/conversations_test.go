@@ -24,6 +24,7 @@ import (
 // processes linger.
 func TestConversationsOutliveDeploys(t *testing.T) {
 	t.Parallel()
+	useRateLimits(t)
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		t.Parallel()
 		testConversations(t, withProgram(command, "talk"))

@@ -32,6 +32,7 @@ var stories = []story{
 // two, which have the style that is common in their library.
 func TestNoWorseWithADatabase(t *testing.T) {
 	t.Parallel()
+	useRateLimits(t)
 	variant := func(lib library, work string) subtest {
 		return subtest{lib.name + "-" + work, func(t *testing.T) {
 			compareBanks(t, withProgram(lib.command(t), "bank"), work)

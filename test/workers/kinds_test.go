@@ -125,8 +125,9 @@ func (x *botRun) set(key string) {
 }
 
 func setAllTheTime(x *botRun) int {
+	channels := x.channels[1:] // each stays below its rate limit
 	stop := x.repeat(20, func(i int) error {
-		_, err := x.say(sim.Say{Channel: x.channels[1], Content: fmt.Sprint("!set ", i)})
+		_, err := x.say(sim.Say{Channel: channels[i%len(channels)], Content: fmt.Sprint("!set ", i)})
 		return err
 	})
 	x.awaitMessage("set ")

@@ -32,6 +32,7 @@ func together(t *testing.T, subtests ...subtest) {
 // underBoth plays the same with a bot of starts.js or starts.py under a plain supervisor and under botnode, in each
 // library. The plain supervisor has to meet the same bounds, which shows that they ask for nothing more than it gives.
 func underBoth(t *testing.T, k kind, how string, play func(*botRun)) {
+	useRateLimits(t)
 	t.Run(k.name, func(t *testing.T) {
 		if k.long && testing.Short() {
 			t.Skip("long form: the short form has too little time for it")

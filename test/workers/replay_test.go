@@ -238,6 +238,7 @@ func TestPaceAddsNothingToAnOverload(t *testing.T) {
 		t.Skip("long form: the overload lasts a minute")
 	}
 	t.Parallel()
+	useRateLimits(t)
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		const noise = 5 * time.Second // two runs without the pace differ by about 2 s
 		command = withProgram(command, "starts")

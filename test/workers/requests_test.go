@@ -140,6 +140,7 @@ func (r requestResult) worseThan(alone requestResult, fault sim.Fault, k request
 
 func TestFailedRequestsFareNoWorseThanWithTheLibraryAlone(t *testing.T) {
 	t.Parallel()
+	useRateLimits(t)
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		if !long() && command[0] == discordPy.runtime {
 			t.Skip("only the long form has discord.py, which waits for seconds before each repeat")

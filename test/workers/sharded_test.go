@@ -61,13 +61,20 @@ func newShardedSite(t *testing.T) *site {
 // channelOf returns a channel in a shard.
 func (s *site) channelOf(shard, total int) sim.ID {
 	s.T.Helper()
+	return s.channelsOf(shard, total)[0]
+}
+
+func (s *site) channelsOf(shard, total int) (channels []sim.ID) {
+	s.T.Helper()
 	for _, channel := range s.channels {
 		if s.shardOf(channel, total) == shard {
-			return channel
+			channels = append(channels, channel)
 		}
 	}
-	s.T.Fatalf("shard %d of %d has no guild", shard, total)
-	return 0
+	if len(channels) == 0 {
+		s.T.Fatalf("shard %d of %d has no guild", shard, total)
+	}
+	return channels
 }
 
 func (s *site) shardOf(channel sim.ID, total int) int {
@@ -109,7 +116,8 @@ func startSharded(s *site, k shardedKind, total int, botnode bool, flags ...stri
 	switch {
 	case !botnode:
 		x.calls = &recording{path: s.path("worker.calls")}
-		options := testproc.Options{Path: commands[0][0], Args: commands[0][1:], Env: s.directEnv(x.calls)}
+		env := s.directEnv(commands[0], x.calls)
+		options := testproc.Options{Path: commands[0][0], Args: commands[0][1:], Env: env}
 		first := s.spawn("plain", testcluster.Discord, options)
 		s.T.Cleanup(func() { killEach(descendants(first.PID())) })
 	case !k.apart:
@@ -146,7 +154,9 @@ func (x *shardedRun) writeIn(shard int, text string) {
 // ask writes to a shard, and returns how the answer begins.
 func (x *shardedRun) ask(shard int) string {
 	x.pings++
-	x.writeIn(shard, fmt.Sprintf("!echo %d.", x.pings))
+	channels := x.channelsOf(shard, x.total) // they take turns, so that none reaches its rate limit
+	_, err := x.say(sim.Say{Channel: channels[x.pings%len(channels)], Content: fmt.Sprintf("!echo %d.", x.pings)})
+	x.Must(err)
 	return fmt.Sprintf("echo %d.", x.pings)
 }
 
@@ -200,6 +210,7 @@ var shopHarms = []shopHarm{
 // TestShardedBotIsNoWorse compares with a plain supervisor. The short form takes that supervisor's harm as known.
 func TestShardedBotIsNoWorse(t *testing.T) {
 	t.Parallel()
+	useRateLimits(t)
 	for _, k := range shardedKinds {
 		if k.long && testing.Short() {
 			continue
@@ -224,6 +235,7 @@ func TestShardedBotIsNoWorse(t *testing.T) {
 // cost a node, or count in the release's trial.
 func TestSpreadBotIsNoWorse(t *testing.T) {
 	t.Parallel()
+	useRateLimits(t)
 	if testing.Short() {
 		t.Skip("long form: twelve clusters")
 	}

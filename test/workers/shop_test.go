@@ -16,7 +16,7 @@ import (
 )
 
 // This file has the harms that a second call of a listener would do to the bots with shop.js or shop.py. They take
-// place in the first channel, and so in one process of a sharded bot.
+// place in the first channel's shard, and so in one process of a sharded bot.
 
 // requestTime is how long Discord takes for a request, which is where a listener spends most of its time.
 const requestTime = 100 * time.Millisecond
@@ -85,6 +85,12 @@ func (x *botRun) crash() {
 	x.node.kill(nodes[i])
 }
 
+// besideTheFirstChannel returns the other channels of the first channel's shard, for a bot of one, two or four shards.
+func (s *site) besideTheFirstChannel() []sim.ID {
+	const total = 4
+	return s.channelsOf(s.shardOf(s.channels[0], total), total)[1:]
+}
+
 // deposit kills a bot that gets three deposits a second, each time just after it has stored one.
 func deposit(x *botRun) int {
 	kills := 2
@@ -94,8 +100,9 @@ func deposit(x *botRun) int {
 	x.findProcess()
 	x.Sim.SetLatency(requestTime, requestTime)
 	defer x.Sim.SetLatency(0, 0)
+	channels := x.besideTheFirstChannel() // each stays below its rate limit
 	stop := x.repeat(3, func(i int) error {
-		_, err := x.say(sim.Say{Channel: x.channels[0], Content: fmt.Sprint("?deposit ", i)})
+		_, err := x.say(sim.Say{Channel: channels[i%len(channels)], Content: fmt.Sprint("?deposit ", i)})
 		return err
 	})
 	for left := kills; left > 0; left-- {

@@ -29,6 +29,8 @@ type site struct {
 	channels []sim.ID
 	// speed multiplies the rates of the loads that are started.
 	speed int
+	// hasRateLimits is set by useRateLimits.
+	hasRateLimits bool
 }
 
 // newSite starts Discord with nine guilds, which have that many text channels each.
@@ -62,7 +64,12 @@ func newSiteWith(t *testing.T, o sim.Options) *site {
 		// The kernel would write the build's files up to half a minute later, and stall the nodes' syncs meanwhile.
 		syscall.Sync()
 	}
-	s := &site{speed: 1, Cluster: testcluster.New(t, machines, o)}
+	limited := usesRateLimits(t)
+	if limited {
+		o.GlobalLimit = globalLimit
+		o.NoRouteLimits = false
+	}
+	s := &site{speed: 1, hasRateLimits: limited, Cluster: testcluster.New(t, machines, o)}
 	s.Dir, s.channels = machines.Dir, s.listChannels()
 	s.Env = []string{"NODE_PATH=" + os.Getenv("NODE_PATH"), "PYTHONPATH=" + os.Getenv("PYTHONPATH")}
 	s.Must(os.CopyFS(s.Dir, os.DirFS("testdata")))
@@ -90,14 +97,21 @@ func (s *site) spawn(name string, machine int, o testproc.Options) testcluster.P
 func (s *site) direct(name string, command []string, env ...string) (testcluster.Process, *recording) {
 	s.T.Helper()
 	calls := &recording{path: s.path(name + ".calls")}
-	env = append(env, s.directEnv(calls)...)
+	env = append(env, s.directEnv(command, calls)...)
 	p := s.spawn(name, testcluster.Discord, testproc.Options{Path: command[0], Args: command[1:], Env: env})
 	wait.For(s.T, name+" is ready", func() error { return calls.has("ready", p.PID()) })
 	return p, calls
 }
 
-// directEnv points a bot at Discord itself.
-func (s *site) directEnv(calls *recording) []string {
+// directEnv points a bot at Discord itself. Such a bot is the control of a comparison, which needs rate limits: a
+// backlog uses them up, and only a worker has a backlog. bot.js and bot.py are exempt, since their load of 50 messages
+// a second would take the whole global limit.
+func (s *site) directEnv(command []string, calls *recording) []string {
+	s.T.Helper()
+	isExempt := slices.Contains(command, discordJS.file) || slices.Contains(command, discordPy.file)
+	if !s.hasRateLimits && !isExempt {
+		s.T.Fatal("a comparison needs Discord's rate limits: call useRateLimits before the test starts a site")
+	}
 	return []string{"CALLS=" + calls.path, "DISCORD_API=" + s.Sim.URL() + "/api", "DISCORD_TOKEN=" + s.Sim.Token()}
 }
 
