@@ -1,5 +1,5 @@
-// The bots of ../loading_test.go, ../replay_test.go and ../panel_test.go. KIND selects what the ready listener does,
-// and whether a ticket has a button.
+// The bots of ../loading_test.go, ../replay_test.go, ../busychannel_test.go and ../panel_test.go. KIND selects what
+// the ready listener does, and whether a ticket has a button.
 'use strict';
 
 const fs = require('node:fs');
@@ -72,6 +72,10 @@ const typedCommands = {
   ping: (m, id) => m.channel.send(`pong ${id}`),
   balance: (m, user) => m.channel.send(`balance ${balances.get(user) ?? 0}`),
   panel: (m) => m.channel.send({ content: 'panel', components: buttons('open') }),
+  async note(m, id) {
+    record('notes', id);
+    await m.channel.send(`noted ${id}`);
+  },
   async ticket(m, user) {
     record('begins', user);
     const number = Number(fs.readFileSync('tickets.txt', 'utf8')) + 1;

@@ -119,6 +119,12 @@ async def panel(ctx):
 
 
 @bot.command()
+async def note(ctx, id):
+    record("notes", id)
+    await ctx.send(f"noted {id}")
+
+
+@bot.command()
 async def ticket(ctx, user):
     record("begins", user)
     counter = pathlib.Path("tickets.txt")
