@@ -9,6 +9,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"sync"
+
+	"github.com/botnode/botnode/internal/testkit/testproc"
 )
 
 // scratch is the folder of this run's programs and clusters.
@@ -47,4 +49,13 @@ func prepare(ctx context.Context, dir, name string, args ...string) error {
 func build(ctx context.Context, dir, pkg string) (string, error) {
 	bin := filepath.Join(scratch, filepath.Base(filepath.Join(dir, pkg)))
 	return bin, prepare(ctx, dir, "go", "build", "-o", bin, pkg)
+}
+
+// buildLastRelease builds the stock binary of the last release from git's history. testproc.Older won't do, since it
+// turns optimizations off.
+func buildLastRelease(ctx context.Context) (string, error) {
+	dir := filepath.Join(scratch, testproc.LastRelease)
+	// With -trimpath the build cache serves the next run too, whose folder has another name.
+	const script = `mkdir -p "$1" && git archive "$0" | tar -xC "$1" && go -C "$1" build -trimpath ./cmd/botnode`
+	return filepath.Join(dir, "botnode"), prepare(ctx, ".", "sh", "-c", script, testproc.LastRelease, dir)
 }

@@ -33,9 +33,16 @@ func (g goal) cells() []string {
 	}
 	met := ""
 	if g.aim != "" {
-		met = map[bool]string{true: "yes", false: "**no**"}[g.met]
+		met = metCell(g.met)
 	}
 	return append(cells, g.compared, g.aim, met)
+}
+
+func metCell(isMet bool) string {
+	if isMet {
+		return "yes"
+	}
+	return "**missed**"
 }
 
 func (g *goals) add(row goal) {

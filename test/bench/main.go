@@ -4,7 +4,7 @@
 // root: it builds the programs, and runs real nodes against the simulator. Other libraries are measured beside them, as
 // one process each that nothing replicates: discord.js where Node.js is, discordgo and disgo.
 //
-//	go run ./test/bench               # the first three sections of docs/benchmarks.md
+//	go run ./test/bench               # all that has a goal: the first four sections of docs/benchmarks.md
 //	go run ./test/bench -only rates -sides three,discord.js -rates 200,2000 -bot OLD,NEW -profile DIR
 //
 // Figures of a shared machine are noisy: compare ratios of one run.
@@ -27,9 +27,9 @@ import (
 
 func main() { os.Exit(run()) }
 
-// goalParts make the table of goals, and otherParts are the rest of what can be measured.
-const (
-	goalParts  = "ordinary,handlers,slow,silence,kill,restart"
+// goalParts make the tables of goals, and otherParts are the rest of what can be measured.
+var (
+	goalParts  = "ordinary,handlers,slow,silence,kill,restart," + testParts()
 	otherParts = "rates,scale,cycles,firehose,kv,timers,memory,sizes,arrival,cache,snapshot,proxy"
 )
 
@@ -96,8 +96,8 @@ type part struct {
 }
 
 // parts returns those that were asked for.
-func (o options) parts(ctx context.Context, g *goals, t *table) []part {
-	return slices.DeleteFunc([]part{
+func (o options) parts(ctx context.Context, g *goals, tests *testGoals, t *table) []part {
+	all := []part{
 		{"ordinary", func() error { return g.ordinary(ctx, o.span) }},
 		{"slow", func() error { return g.slow(ctx, o.span) }},
 		{"handlers", func() error { return g.handlers(ctx, o.span) }},
@@ -118,7 +118,11 @@ func (o options) parts(ctx context.Context, g *goals, t *table) []part {
 		{"cache", func() error { return caches(t, o.members) }},
 		{"snapshot", func() error { return snapshots(t, o.members) }},
 		{"proxy", func() error { return proxyREST(ctx, t, stockBinary, o.beside) }},
-	}, func(p part) bool { return !named(o.only, p.name) })
+	}
+	for _, m := range measuringTests {
+		all = append(all, part{m.part, func() error { return tests.measure(ctx, m) }})
+	}
+	return slices.DeleteFunc(all, func(p part) bool { return !named(o.only, p.name) })
 }
 
 func run() (code int) {
@@ -136,8 +140,9 @@ func run() (code int) {
 
 	fmt.Fprintf(os.Stderr, "%s, %d CPUs, %s\n", runtime.Version(), runtime.NumCPU(), runtime.GOARCH)
 	g := &goals{sides: map[string]*figures{}}
+	tests := &testGoals{}
 	t := &table{}
-	for _, p := range o.parts(ctx, g, t) {
+	for _, p := range o.parts(ctx, g, tests, t) {
 		begun := time.Now()
 		fmt.Fprintln(os.Stderr, p.name)
 		switch err := p.run(); {
@@ -153,6 +158,7 @@ func run() (code int) {
 		}
 	}
 	g.print(os.Stdout)
+	tests.print(os.Stdout)
 	t.print(os.Stdout)
 	return code
 }

@@ -9,63 +9,54 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/goal"
 )
 
-// What the console may cost with 256 shards and 100,000 guilds: time until a warm node's page
-// shows the cluster, and the part of a core that the node uses more while the page is open.
-const (
-	firstView = 300 * time.Millisecond
-	openCost  = 0.02
-)
-
-// parts says when the browser began to wait for each part of the page, and had it.
-const parts = `performance.getEntriesByType('resource').map((e) => '\\n' + [e.name, e.startTime, e.requestStart, e.responseStart, e.responseEnd].join(' ')).join('')`
-
-// TestLarge: the page of a large bot is there at once, and costs next to nothing.
+// TestLarge opens the page of a bot with 256 shards and 100,000 guilds, and measures what that costs.
 func TestLarge(t *testing.T) {
-	if os.Getenv("BOTNODE_LARGE") == "" {
-		t.Skip("100,000 guilds take a minute and 2 GiB: `make test-browser-large` runs it")
+	if testing.Short() {
+		t.Skip("long form: 100,000 guilds take minutes and 2 GiB")
 	}
+	const shards = 256
 	b := open(t)
+	smallURL := newCluster(t, sim.Options{Shards: 1}).alone()
 	c := newCluster(t, sim.Options{
-		Shards: 256, MaxConcurrency: 256, Guilds: 100_000, Members: 1, Channels: 1, VoiceChannels: 1, Roles: 1,
+		Shards: shards, MaxConcurrency: shards, Guilds: 100_000, Members: 1, Channels: 1, VoiceChannels: 1, Roles: 1,
 		NoRouteLimits: true, GlobalLimit: -1,
 	})
 	url := c.alone()
-	visit := func() time.Duration {
-		b.visit("about:blank")
-		b.visit(url)
-		b.until(`document.querySelectorAll('.cell.ready').length >= 256`)
-		// When the browser had the cells on the screen, by its own clock.
-		return time.Duration(eval[float64](b, `performance.getEntriesByName('shown')[0].startTime`) * float64(time.Millisecond))
-	}
-	visit() // the first one warms the browser up
-	best := visit()
-	// Others may use the machine, too: one visit without them will do.
-	for try := 0; best > firstView && try < 30; try++ {
-		best = min(best, visit())
-	}
-	if best > firstView {
-		t.Errorf("the first view takes %v, want %v; by part, in ms:%s", best, firstView, eval[string](b, parts))
-	}
-	// What else the node does comes and goes: the page is opened and closed again and again.
+	b.timeFirstView(url, shards) // it warms the browser up
 	b.until(`document.querySelector('[data-figure=events] b').textContent === '0'`)
-	var with, without float64
-	const rounds = 4
-	for range rounds {
-		with += spent(t, c.Nodes["joe"].Proc.PID(), 10*time.Second) / rounds
+	var large, small []time.Duration
+	for range 15 {
+		small = append(small, b.timeFirstView(smallURL, 1))
+		large = append(large, b.timeFirstView(url, shards))
+	}
+	goal.AtMost(t, "the first view; control: one shard", 300*time.Millisecond, large, small)
+
+	// What else the node does comes and goes: the page is opened and closed again and again.
+	var with, without []goal.Cores
+	for range 5 {
+		with = append(with, spent(t, c.Nodes["joe"].Proc.PID(), 10*time.Second))
 		b.visit("about:blank")
-		without += spent(t, c.Nodes["joe"].Proc.PID(), 10*time.Second) / rounds
-		visit()
+		without = append(without, spent(t, c.Nodes["joe"].Proc.PID(), 10*time.Second))
+		b.timeFirstView(url, shards)
 	}
-	t.Logf("first view %v; the node uses %.2f %% of a core with the page and %.2f %% without", best, 100*with, 100*without)
-	if with-without > openCost {
-		t.Errorf("the page costs %.2f %% of a core", 100*(with-without))
-	}
+	goal.AddsAtMost(t, "the node's CPU; control: no page open", 0.02, with, without)
+}
+
+// timeFirstView opens a console anew, and returns when it had all shards on the screen, by the browser's own clock.
+func (b *tab) timeFirstView(url string, shards int) time.Duration {
+	b.visit("about:blank")
+	b.visit(url)
+	b.until(fmt.Sprint(`document.querySelectorAll('.cell.ready').length >= `, shards))
+	b.until(`performance.getEntriesByName('shown').length > 0`)
+	ms := eval[float64](b, `performance.getEntriesByName('shown')[0].startTime`)
+	return time.Duration(ms * float64(time.Millisecond))
 }
 
 // spent returns the part of a core that a process uses over a while.
-func spent(t *testing.T, pid int, while time.Duration) float64 {
+func spent(t *testing.T, pid int, while time.Duration) goal.Cores {
 	t.Helper()
 	ticks := func() (sum int) {
 		b, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
@@ -81,5 +72,5 @@ func spent(t *testing.T, pid int, while time.Duration) float64 {
 	}
 	before := ticks()
 	<-time.After(while)
-	return float64(ticks()-before) / 100 / while.Seconds()
+	return goal.Cores(float64(ticks()-before) / 100 / while.Seconds())
 }

@@ -3,21 +3,17 @@
 package workers
 
 import (
-	"fmt"
 	"strconv"
 	"testing"
 	"time"
-)
 
-// maxLatencyOfRunningOnce is how much later an answer may come because its event must not run twice.
-const maxLatencyOfRunningOnce = 3 * time.Millisecond
+	"github.com/botnode/botnode/internal/testkit/goal"
+)
 
 // A cluster with the default is measured beside one with reruns. The worker's node reads all shards in one case, and
 // none in the other, where each batch needs a further commit.
 func TestCostOfRunningOnce(t *testing.T) {
-	if !long() {
-		t.Skip("long form: it measures, on a quiet machine; `make test-workers-timed` runs it")
-	}
+	skipMeasurementIfShort(t)
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		once := newCluster(newSite(t, 4), setup{command: command, oneHost: true})
 		again := newCluster(newSite(t, 4), setup{command: command, oneHost: true, flags: []string{withReruns}})
@@ -40,13 +36,15 @@ func TestCostOfRunningOnce(t *testing.T) {
 			onceLoad.served(time.Second)
 			slow := latencyOf(onceLoad.read()[first:last], once.calls).answer
 			fast := latencyOf(againLoad.read()[first:last], again.calls).answer
-			figure := fmt.Sprintf("the worker's node reads the shards: %t; to the answer %v, with reruns %v",
-				readsShards, slow, fast)
-			t.Logf("FIGURE %s; CPU of nodes and bot %.2f times as much", figure, cpu)
-			if slow-fast > maxLatencyOfRunningOnce {
-				t.Errorf("%s; want at most %v more", figure, maxLatencyOfRunningOnce)
+			what := "an answer, shards on another node"
+			if readsShards {
+				what = "an answer, shards on the bot's node"
 			}
+			t.Logf("FIGURE %s: CPU of nodes and bot %.2f times as much", what, cpu)
+			goal.AddsAtMost(t, what+"; control: reruns", 3*time.Millisecond, slow, fast)
 		}
+		onceLoad.finish()
+		againLoad.finish()
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/botnode/botnode/internal/testkit/goal"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
@@ -133,11 +134,7 @@ func (b *bank) catchUp() {
 		return
 	}
 	away, behind := recovery(l.read(), prompt)
-	b.T.Logf("FIGURE after %.1f s without an answer, answers were prompt again within %.1f s",
-		away.Seconds(), behind.Seconds())
-	if long() && behind > 2*away {
-		b.T.Errorf("the bot took %v to catch up with %v", behind, away)
-	}
+	goal.TimesAtMost(b.T, "until prompt again; control: the outage", 2, []time.Duration{behind}, []time.Duration{away})
 }
 
 func (q question) answeredWithin(limit time.Duration) bool {

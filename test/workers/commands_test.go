@@ -8,9 +8,10 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/goal"
 )
 
-// standbySilence is the longest time without an answer that a standby may leave.
+// standbySilence is the longest time without an answer that a standby should leave.
 const standbySilence = 300 * time.Millisecond
 
 // score is what became of the commands of some outages.
@@ -60,18 +61,28 @@ func TestCommands(t *testing.T) {
 	}
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		underEachPolicy(t, func(t *testing.T, flags []string) {
-			t.Run("standby", func(t *testing.T) {
-				testCommands(t, setup{command: command, standby: true, flags: flags})
-			})
+			var alone map[string][]time.Duration
+			t.Run("alone", func(t *testing.T) { alone = testCommands(t, setup{command: command, flags: flags}) })
+			withStandby := func(t *testing.T, flags []string, quick ...stop) {
+				silent := testCommands(t, setup{command: command, standby: true, flags: flags})
+				for _, s := range quick {
+					if isChosen(s.name) {
+						what := "silence at " + s.name + "; control: no standby"
+						goal.AtMost(t, what, standbySilence, silent[s.name], alone[s.name])
+					}
+				}
+			}
+			// A standby has the old code, so a deploy pauses the bot unless its processes overlap.
+			t.Run("standby", func(t *testing.T) { withStandby(t, flags, killWorker, killNode) })
 			t.Run("standby-with-overlap", func(t *testing.T) {
-				testCommands(t, setup{command: command, standby: true, flags: append(flags, workerOverlap)})
+				withStandby(t, append(flags, workerOverlap), killWorker, deploy, killNode)
 			})
-			t.Run("alone", func(t *testing.T) { testCommands(t, setup{command: command, flags: flags}) })
 		})
 	})
 }
 
-func testCommands(t *testing.T, o setup) {
+// testCommands returns the silences of each kind of stop, by its name.
+func testCommands(t *testing.T, o setup) map[string][]time.Duration {
 	c := newCluster(newSite(t, 4), o)
 	c.serving()
 	l := c.commands(20, "work")
@@ -88,6 +99,7 @@ func testCommands(t *testing.T, o setup) {
 			deferrals = append(deferrals, r.Answered)
 		}
 	}
+	silent := map[string][]time.Duration{}
 	for _, group := range byStop(outages) {
 		kind, s := group[0].stop, scoreOf(questions, records, group)
 		typical, longest := silences(group, deferrals)
@@ -105,10 +117,9 @@ func testCommands(t *testing.T, o setup) {
 		if mayDouble := kind.losesNode() && c.hasReruns(); s.doubled > 0 && !mayDouble {
 			t.Errorf("%s: %d follow-ups are shown twice", kind.name, s.doubled)
 		}
-		// A standby has the old code, so a deploy pauses the bot unless its processes overlap.
-		pauses := !o.standby || kind.planned && !slices.Contains(o.flags, workerOverlap)
-		if long() && !pauses && longest >= standbySilence {
-			t.Errorf("%s: silent for %v with a standby", kind.name, longest)
+		for _, outage := range group {
+			silent[kind.name] = append(silent[kind.name], outage.silence(deferrals))
 		}
 	}
+	return silent
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/testkit/goal"
 )
 
 // The exit codes of a deploy that fails.
@@ -82,32 +83,25 @@ func TestReleaseThatNeverLogsInLosesNoCommand(t *testing.T) {
 }
 
 func TestDeployOfOneFileIsQuick(t *testing.T) {
-	if !long() {
-		t.Skip("long form: it measures, on a quiet machine; `make test-workers-timed` runs it")
-	}
-	const maxAdded = 2 * time.Second
+	skipMeasurementIfShort(t)
 	p := newProject(t, "--files", "data")
 	p.deploy("first", "--install", `cp -R "$NODE_PATH/." node_modules`) // dependencies of a real size
 	p.serving()
 	l := p.numbered(20, "echo")
-	var added, starts []time.Duration
+	var deploys, starts []time.Duration
 	for i := range *times {
 		began := time.Now()
 		p.deploy(fmt.Sprint(i))
-		took := time.Since(began)
+		deploys = append(deploys, time.Since(began))
 		p.serves(fmt.Sprint(i))
 		calls := p.calls.read()
 		start, err := time.ParseDuration(strings.Fields(calls[len(calls)-1].text)[2])
 		p.Must(err)
-		added, starts = append(added, took-start), append(starts, start)
+		starts = append(starts, start)
 		p.settled()
 	}
 	l.finish()
-	t.Logf("FIGURE the bot starts in %.2f s; a deploy takes %.2f s more, at most %.2f s",
-		median(starts).Seconds(), median(added).Seconds(), slices.Max(added).Seconds())
-	if slices.Max(added) > maxAdded {
-		t.Errorf("want at most %v more: %v", maxAdded, added)
-	}
+	goal.AddsAtMost(t, "a deploy; control: the bot's own start", 2*time.Second, deploys, starts)
 }
 
 func TestDeployInstallsByTheLockFile(t *testing.T) {

@@ -274,10 +274,10 @@ func TestMigration(t *testing.T) {
 	t.Parallel()
 	p := projectWithDatabase(t)
 	l := p.numbered(10, "ping")
-	for _, step := range []func(*project){migrationRunsOnce, migrationFails, migrationLosesItsNode} {
-		step(p)
-	}
+	migrationRunsOnce(p)
+	migrationFails(p)
 	if !testing.Short() {
+		migrationLosesItsNode(p)
 		migrationIsCancelled(p)
 		migrationSucceedsTooLate(p)
 		migrationOfAStoppedBot(p)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/goal"
 	"github.com/botnode/botnode/internal/testkit/testproc"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
@@ -182,19 +183,17 @@ func testRunLeavesASilentNode(t *testing.T, flags []string) {
 	_, undisturbed := s.direct("undisturbed", command, "QUIET=1")
 	c.serving()
 	tr := s.begin(undisturbed)
+	var noticed []time.Duration
+	silentNode := stop{"silent-node", false, func(c *cluster, w worker, l *load) {
+		began := time.Now()
+		c.Signal(w.node, syscall.SIGSTOP)
+		wait.For(t, "the copy has ended", func() error { return ended(w.pid) })
+		noticed = append(noticed, time.Since(began))
+		l.served(0)
+		c.Signal(w.node, syscall.SIGCONT)
+	}}
 	tr.judge(c, c.disturb(tr.load, silentNode))
-}
-
-// silentNode pauses the node of a copy that `botnode run` has started.
-var silentNode = stop{"silent-node", false, func(c *cluster, w worker, l *load) {
-	began := time.Now()
-	c.Signal(w.node, syscall.SIGSTOP)
-	wait.For(c.T, "the copy has ended", func() error { return ended(w.pid) })
-	noticed := time.Since(began)
-	c.T.Logf("FIGURE the silent node was noticed after %v", noticed.Round(100*time.Millisecond))
-	if long() && noticed > 2*time.Second {
-		c.T.Errorf("the silent node was noticed after %v", noticed)
+	if isChosen(silentNode.name) {
+		goal.AtMost(t, "until `botnode run` notices", 2*time.Second, noticed, nil)
 	}
-	l.served(0)
-	c.Signal(w.node, syscall.SIGCONT)
-}}
+}

@@ -4,7 +4,6 @@ package workers
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -18,11 +17,17 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-var betterSQLite = flag.String("better-sqlite3", "", "a node_modules folder with better-sqlite3, as an absolute path")
+// betterSQLite is the node_modules folder that has better-sqlite3, once that is installed.
+var betterSQLite, _ = filepath.Abs("sqlite/node_modules")
 
-const lacksSQLite = "better-sqlite3 compiles for minutes, and is left out without -better-sqlite3 FOLDER"
+const lacksSQLite = "only the long form uses better-sqlite3, after test/workers/sqlite/install"
 
-func nodePathWithSQLite() string { return "NODE_PATH=" + os.Getenv("NODE_PATH") + ":" + *betterSQLite }
+func hasBetterSQLite() bool {
+	_, err := os.Stat(betterSQLite)
+	return err == nil && !testing.Short()
+}
+
+func nodePathWithSQLite() string { return "NODE_PATH=" + os.Getenv("NODE_PATH") + ":" + betterSQLite }
 
 // copyThenRun keeps the files as each process finds them, in a folder with its id.
 const copyThenRun = `mkdir -p data && cp -R data "$SITE/$$" && mv "$SITE/$$" "$SITE/found-$$" && exec "$@"`
@@ -32,7 +37,7 @@ func TestFilesFollowTheBot(t *testing.T) {
 	t.Parallel()
 	t.Run(discordJS.name, func(t *testing.T) {
 		stores := []string{"in-place.json", "in-place-async.json", "renamed.json"}
-		if *betterSQLite == "" {
+		if !hasBetterSQLite() {
 			t.Log(lacksSQLite)
 		} else {
 			stores = append(stores, "delete.db", "wal.db")
@@ -48,7 +53,7 @@ func TestFilesFollowTheBot(t *testing.T) {
 }
 
 func parallelUnlessLong(t *testing.T) {
-	if !long() {
+	if testing.Short() {
 		t.Parallel()
 	}
 }

@@ -7,9 +7,11 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/botnode/botnode/internal/testkit/goal"
 )
 
-// What --files may cost.
+// What --files may cost. The two times are goals.
 const (
 	maxHold        = 15 * time.Millisecond // with a database of smallMiB
 	maxLogPerWrite = 32 << 10              // bytes, with any database
@@ -20,10 +22,8 @@ const (
 )
 
 func TestFilesOverhead(t *testing.T) {
-	if !long() {
-		t.Skip("long form: it measures, on a quiet machine; `make test-workers-timed` runs it")
-	}
-	if *betterSQLite == "" {
+	skipMeasurementIfShort(t)
+	if !hasBetterSQLite() {
 		t.Skip(lacksSQLite)
 	}
 	for _, mib := range []int{smallMiB, largeMiB} {
@@ -36,13 +36,15 @@ func TestFilesOverhead(t *testing.T) {
 func filesOverhead(t *testing.T, mib int, journal string) {
 	plain, replicated := withDatabase(t, mib, journal), withDatabase(t, mib, journal, "--files", "data")
 	before := replicated.memory()
-	later, logged := compareCosts(replicated, plain, "write")
-	if mib == smallMiB && later > maxHold || logged > maxLogPerWrite {
-		t.Errorf("a write costs %v and %.0f bytes; want at most %v and %d", later, logged, maxHold, maxLogPerWrite)
+	with, without := compareCosts(replicated, plain, "write")
+	if logged := with.logPerMessage() - without.logPerMessage(); logged > maxLogPerWrite {
+		t.Errorf("a write costs %.0f bytes of log, want at most %d", logged, maxLogPerWrite)
 	}
-	if later, _ = compareCosts(replicated, plain, "read"); later > resolution {
-		t.Errorf("an answer that wrote nothing comes %v later", later)
+	if mib == smallMiB {
+		goal.AddsAtMost(t, "an answer after a write; control: no --files", maxHold, with.answers, without.answers)
 	}
+	with, without = compareCosts(replicated, plain, "read")
+	goal.AddsAtMost(t, "an answer after a read; control: no --files", resolution, with.answers, without.answers)
 	t.Logf("FIGURE MiB of memory, with the worker on %s: %v, before the load %v, without --files %v",
 		replicated.active().node, replicated.memory(), before, plain.memory())
 	plain.kill(nodes...)
@@ -98,15 +100,14 @@ func (x *cost) String() string {
 		median(x.answers), slices.Max(x.answers), x.logPerMessage())
 }
 
-// compareCosts returns what --files adds to a message. The clusters take turns, since they share a disk.
-func compareCosts(replicated, plain *cluster, verb string) (later time.Duration, logBytes float64) {
-	var with, without cost
+// compareCosts measures messages with --files and without. The clusters take turns, since they share a disk.
+func compareCosts(replicated, plain *cluster, verb string) (with, without cost) {
 	for range *times {
 		with.addRound(replicated, verb)
 		without.addRound(plain, verb)
 	}
 	plain.T.Logf("FIGURE %d times %s: %v; without --files %v", len(with.answers), verb, &with, &without)
-	return median(with.answers) - median(without.answers), with.logPerMessage() - without.logPerMessage()
+	return with, without
 }
 
 // memory returns each node's mebibytes.

@@ -3,7 +3,6 @@
 package workers
 
 import (
-	"flag"
 	"fmt"
 	"slices"
 	"strconv"
@@ -15,7 +14,8 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-var frozenFor = flag.Duration("frozen", 20*time.Second, "how long a frozen node's processes are watched")
+// frozenFor is how long a frozen node's processes are watched.
+const frozenFor = 20 * time.Second
 
 // jobs is a cluster that runs jobs.js or jobs.py.
 type jobs struct{ *cluster }
@@ -121,7 +121,7 @@ func (j jobs) awaitPlaces(k *frozenKind) (node string, running map[string]int) {
 			hosts[part.Node] = true
 		}
 		if err != nil || hosts[""] || len(hosts) != k.clients || w.Restart != nil {
-			return fmt.Errorf("%+v, %v", w, err)
+			return wait.That(false, "%+v, %v", w, err)
 		}
 		node, running = w.Node, j.runningBelow(j.Nodes[w.Node].Proc.PID())
 		return wait.That(len(running) == k.onNode, "%s runs %v", node, running)
@@ -137,9 +137,9 @@ func (j jobs) freeze(k *frozenKind) {
 	replaced := map[string]time.Time{}
 	for job, pid := range old {
 		replaced[job] = j.awaitSuccessor(job, pid, frozen)
-		wait.Within(j.T, "the old process still runs its job", *frozenFor+wait.Patience, func() error {
+		wait.Within(j.T, "the old process still runs its job", frozenFor+wait.Patience, func() error {
 			last := j.lastRun(pid).Sub(frozen)
-			return wait.That(last > *frozenFor, "%s: last after %v; %v", job, last, ended(pid))
+			return wait.That(last > frozenFor, "%s: last after %v; %v", job, last, ended(pid))
 		})
 	}
 	j.Signal(node, k.end)

@@ -84,12 +84,13 @@ type subtest struct {
 	run  func(*testing.T)
 }
 
-// sideBySide runs subtests at the same time, whatever -parallel says. Where times are asserted, they take turns.
+// sideBySide runs subtests at the same time, whatever -parallel says. In the long form they take turns,
+// since four busy bots on two cores would miss Discord's three seconds.
 func sideBySide(t *testing.T, subtests ...subtest) {
 	var wg sync.WaitGroup
 	for _, s := range subtests {
 		wg.Go(func() { t.Run(s.name, s.run) })
-		if long() {
+		if !testing.Short() {
 			wg.Wait()
 		}
 	}

@@ -189,8 +189,8 @@ func testShardingManager(t *testing.T, flags []string) {
 
 // No copy can start while 20,000 events come. Then all nodes are restarted.
 func TestLongAbsence(t *testing.T) {
-	if !long() {
-		t.Skip("long form: 20,000 events; `make test-workers-timed` runs it")
+	if testing.Short() {
+		t.Skip("long form: 20,000 events")
 	}
 	command := discordJS.command(t)
 	s := newSite(t, 4)

@@ -8,17 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/internal/testkit/goal"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
-
-// promptly returns how long a prompt answer may take. Only the long form has the machine to itself, so the other forms
-// allow for a busy one.
-func promptly() time.Duration {
-	if long() {
-		return time.Second
-	}
-	return 2 * time.Second
-}
 
 // together runs subtests at the same time, in every form. It is for bots that mostly wait.
 func together(t *testing.T, subtests ...subtest) {
@@ -116,8 +108,9 @@ func TestTimersDontDelayTheFirstAnswer(t *testing.T) {
 func timeTheFirstAnswer(x *botRun) {
 	x.restart()
 	silence := x.Visible("pong second")[0].At.Sub(x.records("ready")[1].at)
-	x.T.Logf("FIGURE the first answer came %.2f s after the bot was ready", silence.Seconds())
-	if silence >= promptly() {
-		x.T.Errorf("the bot was silent for %v, want less than %v", silence, promptly())
+	goal.AtMost(x.T, "from ready to the first answer", time.Second, []time.Duration{silence}, nil)
+	const waitForTimers = 2 * time.Second // of a start that takes them for loading
+	if silence >= waitForTimers {
+		x.T.Errorf("the bot was silent for %v, so its events have waited for a timer", silence)
 	}
 }

@@ -11,10 +11,17 @@ import (
 	"github.com/botnode/botnode/internal/testkit/testcluster"
 )
 
-var times = flag.Int("times", 1, "how often each stop is made; above 1, bounds of time are asserted too")
+var times = flag.Int("times", 1, "how often each stop is made; above 1, the run is for figures")
 
-// long reports whether this is the long form, which has the machine to itself.
-func long() bool { return *times > 1 }
+// isForFigures reports whether the run measures. Then the nodes are on a real disk, and busy bots take turns.
+func isForFigures() bool { return *times > 1 }
+
+func skipMeasurementIfShort(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("long form: it measures for `make bench`")
+	}
+}
 
 func TestMain(m *testing.M) { os.Exit(testcluster.Main(m)) }
 
@@ -36,6 +43,14 @@ func (l library) command(t *testing.T) []string {
 		t.Skipf("it needs %s (Node.js and test/workers/run, or python3-discord): %v", l.name, err)
 	}
 	return []string{l.runtime, l.file}
+}
+
+// skipIfShort leaves the library that a command runs to the long form, if it is this one.
+func (l library) skipIfShort(t *testing.T, command []string) {
+	t.Helper()
+	if testing.Short() && command[0] == l.runtime {
+		t.Skip("long form: the short one has only the other library")
+	}
 }
 
 // inEachLibrary runs a test for both libraries.

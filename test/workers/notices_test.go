@@ -32,6 +32,9 @@ type want struct {
 func withWaitingBot(t *testing.T, how string, flags []string, test func(*waitingBot)) {
 	t.Parallel()
 	inEachLibrary(t, func(t *testing.T, command []string) {
+		if how == byNodeLoss {
+			discordPy.skipIfShort(t, command)
+		}
 		t.Parallel()
 		b := &waitingBot{botRun: &botRun{site: newSite(t, 1), how: how}}
 		b.startNodes(setup{command: withProgram(command, "waiting"), flags: flags, oneNode: how != byNodeLoss})
@@ -132,9 +135,6 @@ func TestNoticeAfterAKill(t *testing.T) {
 }
 
 func TestNoticeAfterTheLossOfANode(t *testing.T) {
-	if testing.Short() {
-		t.Skip("long form: a variant of TestNoticeAfterAKill, on three nodes")
-	}
 	withWaitingBot(t, byNodeLoss, nil, (*waitingBot).interruptCommands)
 }
 

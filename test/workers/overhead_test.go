@@ -8,16 +8,12 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/botnode/botnode/internal/testkit/goal"
 )
 
-// What a worker may cost, beside the same bot connected directly.
-const (
-	maxAddedLatency = 3 * time.Millisecond
-	maxCPURatio     = 1.1
-)
-
-// latency is the median time from a message to the call of its listener, and to its answer.
-type latency struct{ listener, answer time.Duration }
+// latency has the times from each message to the call of its listener, and to its answer.
+type latency struct{ listener, answer []time.Duration }
 
 func latencyOf(questions []question, calls *recording) latency {
 	called := map[string]time.Time{}
@@ -32,15 +28,13 @@ func latencyOf(questions []question, calls *recording) latency {
 		listener = append(listener, called[q.id.String()].Sub(q.at).Round(10*time.Microsecond))
 		answer = append(answer, q.answers[0].At.Sub(q.at).Round(10*time.Microsecond))
 	}
-	return latency{median(listener), median(answer)}
+	return latency{listener, answer}
 }
 
 // Each bot has a Discord of its own, and both are measured at the same time. The latency includes the way through the
-// cluster's log, and through the proxy, but no wait for other events: `make bench` measures that.
+// cluster's log, and through the proxy, but no wait for other events: test/bench measures that.
 func TestOverhead(t *testing.T) {
-	if !long() {
-		t.Skip("long form: it measures, on a quiet machine; `make test-workers-timed` runs it")
-	}
+	skipMeasurementIfShort(t)
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		// TestCostOfRunningOnce measures what the default adds to this.
 		c := newCluster(newSite(t, 4), setup{command: command, oneHost: true, flags: []string{withReruns}})
@@ -55,11 +49,12 @@ func TestOverhead(t *testing.T) {
 		stopBehind, stopDirect := c.changes(behind), alone.changes(direct)
 		direct.served(20 * time.Second) // V8 has compiled what is hot
 		first, w := len(direct.read()), c.active()
-		var ratios []float64
+		var workerCPU, botCPU []time.Duration
 		for range 5 {
 			workerBefore, botBefore := cpuTime(w.pid), cpuTime(bot.PID())
 			direct.served(10 * time.Second)
-			ratios = append(ratios, float64(cpuTime(w.pid)-workerBefore)/float64(cpuTime(bot.PID())-botBefore))
+			workerCPU = append(workerCPU, cpuTime(w.pid)-workerBefore)
+			botCPU = append(botCPU, cpuTime(bot.PID())-botBefore)
 		}
 		last := len(direct.read())
 		stopBehind()
@@ -70,20 +65,15 @@ func TestOverhead(t *testing.T) {
 		c.Must(shown(with, 1))
 		c.Must(shown(without, 1))
 		slow, fast := latencyOf(with, c.calls), latencyOf(without, calls)
-		t.Logf("FIGURE to the listener %v, directly %v; to the answer %v, directly %v; CPU %.2f times as much, of %.2f",
-			slow.listener, fast.listener, slow.answer, fast.answer, median(ratios), ratios)
-		if slow.answer-fast.answer > maxAddedLatency || median(ratios) > maxCPURatio {
-			t.Errorf("want at most %v more, and %v times the CPU", maxAddedLatency, maxCPURatio)
-		}
+		t.Logf("FIGURE to the listener %v, directly %v", median(slow.listener), median(fast.listener))
+		goal.AddsAtMost(t, "an answer; control: no botnode", 3*time.Millisecond, slow.answer, fast.answer)
+		goal.TimesAtMost(t, "the bot's CPU time in 10 s; control: no botnode", 1.1, workerCPU, botCPU)
 	})
 }
 
 // The program's own start is the time until its first answer when it connects directly.
 func TestRestartAfterAKill(t *testing.T) {
-	if !long() {
-		t.Skip("long form: it measures, on a quiet machine; `make test-workers-timed` runs it")
-	}
-	const maxAdded = 300 * time.Millisecond
+	skipMeasurementIfShort(t)
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		c, alone := newCluster(newSite(t, 4), setup{command: command, oneHost: true}), newSite(t, 4)
 		c.serving()
@@ -100,10 +90,8 @@ func TestRestartAfterAKill(t *testing.T) {
 			starts = append(starts, direct.firstAnswerSince(started))
 			c.Must(syscall.Kill(bot.PID(), syscall.SIGKILL))
 		}
-		t.Logf("FIGURE the next answer after %v; the program's own start takes %v", median(restarts), median(starts))
-		if median(restarts)-median(starts) > maxAdded {
-			t.Errorf("want at most %v more: %v, %v", maxAdded, restarts, starts)
-		}
+		goal.AddsAtMost(t, "the next answer; control: a start without botnode", 300*time.Millisecond, restarts, starts)
+		c.finishAfterCrashes(behind)
 	})
 }
 

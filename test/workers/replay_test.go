@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/goal"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
@@ -129,10 +130,7 @@ func catchUpWhileBusy(x *botRun) {
 	x.awaitRestart()
 
 	away := back.Sub(gone)
-	x.T.Logf("FIGURE after %.1f s away, commands began promptly again within %.1f s", away.Seconds(), behind.Seconds())
-	if behind >= away {
-		x.T.Errorf("the bot took %v to catch up with %v", behind, away)
-	}
+	goal.TimesAtMost(x.T, "until prompt again; control: the outage", 1, []time.Duration{behind}, []time.Duration{away})
 	x.wantPromptChoices(completions.read())
 	if x.node != nil {
 		x.wantBegunOnce(commands.askedAfter(started), "commands")
@@ -156,8 +154,9 @@ func (s *site) autocompletions(perSecond int) *load {
 
 func (x *botRun) wantPromptChoices(completions []question) {
 	x.T.Helper()
+	const deadline = 3 * time.Second // Discord's
 	wait.Until(x.T, "the last autocompletion has had its time", func() bool {
-		return time.Since(completions[len(completions)-1].at) > promptly()
+		return time.Since(completions[len(completions)-1].at) > deadline
 	})
 	late := 0
 	var slowest time.Duration
@@ -165,11 +164,11 @@ func (x *botRun) wantPromptChoices(completions []question) {
 		r := x.interaction(q.id)
 		took := r.Answered.Sub(r.At)
 		slowest = max(slowest, took)
-		if !r.Acked || took >= promptly() {
+		if !r.Acked {
 			late++
 		}
 	}
-	x.T.Logf("FIGURE the slowest autocompletion took %.2f s", slowest.Seconds())
+	goal.AtMost(x.T, "the slowest autocompletion", time.Second, []time.Duration{slowest}, nil)
 	x.wantNone(late, len(completions), "autocompletions were answered late, or never")
 	x.wantBegunOnce(completions, "autocompletions")
 }

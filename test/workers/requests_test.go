@@ -65,7 +65,7 @@ var requestFailures = []requestFailure{
 
 // meets reports whether this form of the test has a kind of request meet the failure.
 func (f requestFailure) meets(k requestKind) bool {
-	if !long() {
+	if testing.Short() {
 		return slices.Contains(strings.Fields(f.short), k.command)
 	}
 	return f.only == "" || slices.Contains(strings.Fields(f.only), k.command)
@@ -142,7 +142,7 @@ func TestFailedRequestsFareNoWorseThanWithTheLibraryAlone(t *testing.T) {
 	t.Parallel()
 	useRateLimits(t)
 	inEachLibrary(t, func(t *testing.T, command []string) {
-		if !long() && command[0] == discordPy.runtime {
+		if testing.Short() && command[0] == discordPy.runtime {
 			t.Skip("only the long form has discord.py, which waits for seconds before each repeat")
 		}
 		command = []string{command[0], "failing" + path.Ext(command[1])}

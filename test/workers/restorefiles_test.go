@@ -16,18 +16,19 @@ func (p *project) restores(args ...string) string {
 }
 
 func TestWreckedFilesComeBack(t *testing.T) {
-	if testing.Short() {
-		t.Skip("long form: the bot restarts a dozen times")
-	}
 	t.Parallel()
 	p := projectWithDatabase(t)
 	migrationDeletesTooMuch(p)
 	l := p.numbered(10, "ping") // after the kill, which interrupts the commands that have begun
 	restoreAndUndo(p)
-	commandDeletesTooMuch(p)
+	if !testing.Short() {
+		commandDeletesTooMuch(p)
+	}
 	l.finish()
 	p.noDeadLetters()
-	neitherReleaseStartsAfterTheMigration(p)
+	if !testing.Short() {
+		neitherReleaseStartsAfterTheMigration(p)
+	}
 }
 
 func migrationDeletesTooMuch(p *project) {

@@ -4,11 +4,11 @@ package workers
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/internal/testkit/goal"
 	"github.com/botnode/botnode/internal/testkit/netlab"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
@@ -33,21 +33,17 @@ func TestCallsAcrossShardsSurviveABrokenRoute(t *testing.T) {
 	b.Lead(leader)
 	starts := b.countLines("worker started")
 	ends := []int{b.Nodes[manager].Machine, b.Nodes[other].Machine}
+	var whole, first, later []time.Duration
 	for _, cut := range []struct {
 		name     string
 		from, to []int
 	}{{"both ways", ends, ends}, {"from the manager", ends[:1], ends[1:]}, {"to the manager", ends[1:], ends[:1]}} {
-		whole := b.timeCount()
+		t.Log("cut", cut.name)
+		whole = append(whole, b.timeCount())
 		mend := b.System.Break(netlab.Fault{From: cut.from, To: cut.to, Link: netlab.Link{Cut: true}})
-		first := b.timeCount()
-		var later []time.Duration
+		first = append(first, b.timeCount())
 		for range 10 {
 			later = append(later, b.timeCount())
-		}
-		t.Logf("FIGURE cut %s: a call took %v before, %v at first, and then %v, at most %v",
-			cut.name, whole, first, median(later), slices.Max(later))
-		if first > 3*time.Second || median(later) > 500*time.Millisecond {
-			t.Errorf("cut %s: the calls took %v and %v", cut.name, first, later)
 		}
 		route := fmt.Sprintf("between nodes %s and %s", min(manager, other), max(manager, other))
 		for _, id := range nodes {
@@ -66,4 +62,6 @@ func TestCallsAcrossShardsSurviveABrokenRoute(t *testing.T) {
 	if more := b.countLines("worker started") - starts; more != 0 {
 		t.Errorf("%d processes were started", more)
 	}
+	goal.AtMost(t, "the first call; control: a whole route", 3*time.Second, first, whole)
+	goal.AtMost(t, "a later call; control: a whole route", 500*time.Millisecond, later, whole)
 }

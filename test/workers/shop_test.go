@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+	"testing"
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
@@ -94,7 +95,7 @@ func (s *site) besideTheFirstChannel() []sim.ID {
 // deposit kills a bot that gets three deposits a second, each time just after it has stored one.
 func deposit(x *botRun) int {
 	kills := 2
-	if long() {
+	if !testing.Short() {
 		kills = 8
 	}
 	x.findProcess()

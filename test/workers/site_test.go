@@ -59,7 +59,7 @@ func newSiteWith(t *testing.T, o sim.Options) *site {
 	machines := testcluster.InNamespaces(t, len(nodes))
 	machines.OwnSessions = true
 	machines.Dir = simtest.Dir(t)
-	if long() {
+	if isForFigures() {
 		machines.Dir = t.TempDir() // the figures include the time of a disk
 		// The kernel would write the build's files up to half a minute later, and stall the nodes' syncs meanwhile.
 		syscall.Sync()

@@ -15,8 +15,8 @@ import (
 
 // TestSpareWithoutNodeJS: a release without dependencies installs on a machine that can't run it.
 func TestSpareWithoutNodeJS(t *testing.T) {
-	if !long() {
-		t.Skip("long form: `make test-workers-timed` runs it")
+	if testing.Short() {
+		t.Skip("long form: the short form has too little time for it")
 	}
 	t.Parallel()
 	p := newProject(t)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/goal"
 	"github.com/botnode/botnode/internal/testkit/netlab"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
@@ -198,15 +199,16 @@ func testSpreadBot(t *testing.T, flags []string) {
 
 func (b *spreadBot) withstandFaults() {
 	// Beyond the cluster's own failover, the other parts may pause for a second. A cut-off node is noticed after 2 s.
-	allowed := map[string]time.Duration{"kill-node": 1300 * time.Millisecond, "cut-node": 3 * time.Second}
+	goals := map[string]time.Duration{"kill-node": 1300 * time.Millisecond, "cut-node": 3 * time.Second}
 	messages, commands := b.messages(), b.commands(10, "work")
 	var lossesOfNodes []outage
 	for _, fault := range spreadFaults {
-		var pauses []time.Duration
+		var pauses, calm []time.Duration
 		for round := 0; round < *times && isChosen(fault.name); round++ {
 			before := b.awaitBalance()
 			b.servedInAllShards(messages) // a part that has just moved may still be catching up
 			calls, from := len(b.calls.read()), messages.settle()
+			calm = append(calm, b.slowestAnswer(messages, from, time.Now(), before.Parts))
 			mayPause := fault.do(b, round, messages)
 			b.servedInAllShards(messages)
 			to := time.Now()
@@ -230,9 +232,8 @@ func (b *spreadBot) withstandFaults() {
 		}
 		b.T.Logf("FIGURE %s: the slowest answer of the other parts took %v, at most %v",
 			fault.name, median(pauses), slices.Max(pauses))
-		if limit := cmp.Or(allowed[fault.name], time.Second); long() && slices.Max(pauses) > limit {
-			b.T.Errorf("%s: the other parts have paused for %v, and %v is allowed", fault.name, pauses, limit)
-		}
+		what := "the other parts' slowest answer at " + fault.name + "; control: just before"
+		goal.AtMost(b.T, what, cmp.Or(goals[fault.name], time.Second), pauses, calm)
 	}
 	commands.stop()
 	b.finishAfterCrashes(messages)

@@ -26,10 +26,9 @@ func (c *cluster) refusedCommand() sim.ID {
 }
 
 func TestStopAndResume(t *testing.T) {
-	if testing.Short() {
-		t.Skip("long form: package proxy tests the notice, and package cli the commands")
-	}
+	t.Parallel()
 	inEachLibrary(t, func(t *testing.T, command []string) {
+		discordJS.skipIfShort(t, command)
 		t.Parallel()
 		c := newCluster(newSite(t, 1), setup{command: command})
 		c.serving()

@@ -75,6 +75,7 @@ func Main(m *testing.M, bots ...testbot.Bot) int {
 	}
 	return testproc.Main(m, "botnode-test", func(dir string) {
 		binary, err := os.Executable()
+		binary = cmp.Or(os.Getenv(testproc.BinaryVariable), binary)
 		Self = filepath.Join(dir, program)
 		if err := errors.Join(err, os.Symlink(binary, Self)); err != nil {
 			panic(err)

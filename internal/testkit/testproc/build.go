@@ -8,6 +8,10 @@ import (
 	"path/filepath"
 )
 
+// BinaryVariable is the environment variable with the absolute path of a stock binary that a test's nodes are to run,
+// in place of the test's own. `make bench` sets it, to measure two versions with the same test.
+const BinaryVariable = "BOTNODE_TEST_BINARY"
+
 // Build puts the program of a package into a folder, and returns its path. root is the module's folder, and flags are
 // flags of go build. Build copies the binary that `go run` would run, for two reasons: only `go run` keeps linked
 // programs in the build cache, and it leaves out the debug information.

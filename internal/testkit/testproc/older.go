@@ -19,7 +19,7 @@ var building sync.Mutex
 func Older(t testing.TB, root, commit string) string {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("long form: it builds an older version; `make test-upgrade` runs it")
+		t.Skip("long form: it builds an older version")
 	}
 	building.Lock()
 	defer building.Unlock()
