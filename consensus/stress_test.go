@@ -17,19 +17,16 @@ import (
 	"github.com/botnode/botnode/internal/testkit/simtest"
 )
 
-var (
-	stressSteps = flag.Int("stress-steps", 40, "steps of each cluster in TestPurgeUnderStress")
-	stressSeeds = flag.Uint64("stress-seeds", 2, "clusters in TestPurgeUnderStress")
-	stressFrom  = flag.Uint64("stress-from", 0, "first seed of TestPurgeUnderStress")
-)
+var stressSeeds = flag.Uint64("stress-seeds", 2, "clusters in TestPurgeUnderStress")
 
 // TestPurgeUnderStress purges random nodes among proposals, partitions and restarts. The seed selects the size of the
 // cluster, the stores and the steps, but not how they interleave.
 func TestPurgeUnderStress(t *testing.T) {
-	for seed := *stressFrom; seed < *stressFrom+*stressSeeds; seed++ {
+	const steps = 40
+	for seed := range *stressSeeds {
 		simtest.Sub(t, fmt.Sprint("seed ", seed), func(t *testing.T) {
 			s := newStress(t, seed)
-			for range *stressSteps {
+			for range steps {
 				s.load()
 				s.step()
 			}

@@ -87,7 +87,7 @@ func analyze(t *testing.T, addition string) {
 	tool(t, "systemd-analyze", "security", "--offline=yes", "--threshold=15", unit)
 }
 
-// TestAlertRules runs the unit tests of the alerts. `make test-deploy` has them fire.
+// TestAlertRules runs the unit tests of the alerts. `.ci/release deploy` has them fire.
 func TestAlertRules(t *testing.T) {
 	tool(t, "promtool", "test", "rules", filepath.Join(root, "deploy/prometheus/botnode.rules.test.yml"))
 }

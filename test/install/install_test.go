@@ -15,7 +15,7 @@ var outside = flag.Bool("outside", false, "install botnode from a repository, wh
 // TestFromOutside is one test, since all of it is built from the same packages.
 func TestFromOutside(t *testing.T) {
 	if !*outside {
-		t.Skip("long form: it compiles everything anew; `make test-install` runs it")
+		t.Skip("long form: it compiles everything anew; `.ci/release install` runs it")
 	}
 	m := newMachine(t)
 	for _, version := range []string{"v" + botnode.Version, "latest"} {

@@ -185,11 +185,11 @@ func (c *cluster) shortLived() (cert, key string) {
 func TestAlerts(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
-		t.Skip("long form: Prometheus needs a minute; `make test-deploy` runs it")
+		t.Skip("long form: Prometheus needs a minute; `.ci/release deploy` runs it")
 	}
 	prometheus, err := exec.LookPath("prometheus")
 	if err != nil {
-		t.Skip("there is no prometheus here; `make test-deploy` gets it on Debian")
+		t.Skip("there is no prometheus here; `.ci/release deploy` gets it on Debian")
 	}
 	home := t.TempDir()
 	c := &cluster{testcluster.New(t, testcluster.Real{Dir: home}, testcluster.Options(3))}

@@ -31,11 +31,11 @@ const (
 func (c *cluster) storage(bucket string) (addr string, client *minio.Client) {
 	c.T.Helper()
 	if testing.Short() {
-		c.T.Skip("long form: it starts SeaweedFS; `make test-deploy` runs it")
+		c.T.Skip("long form: it starts SeaweedFS; `.ci/release deploy` runs it")
 	}
 	path, err := exec.LookPath("weed")
 	if err != nil {
-		c.T.Skip("there is no SeaweedFS here (`weed`); `make test-deploy` gets it from conda-forge")
+		c.T.Skip("there is no SeaweedFS here (`weed`); `.ci/release deploy` gets it from conda-forge")
 	}
 	config := c.File("s3.json",
 		fmt.Sprintf(`{"identities":[{"name":"botnode","credentials":[{"accessKey":%q,"secretKey":%q}],"actions":["Admin","Read","Write","List"]}]}`, s3Key, s3Secret))

@@ -30,7 +30,7 @@ type site struct {
 func newSite(t *testing.T) *site {
 	t.Helper()
 	if os.Getenv("LAB_DIR") == "" { // whatever cluster kubectl knows otherwise, it isn't for tests
-		t.Skip("it needs a Kubernetes of its own: `make test-kubernetes` starts one")
+		t.Skip("it needs a Kubernetes of its own: `.ci/release kubernetes` starts one")
 	}
 	if f, err := os.OpenFile("/proc/sys/kernel/panic_on_oops", os.O_WRONLY, 0); err == nil { // nothing is written
 		_ = f.Close()

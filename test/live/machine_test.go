@@ -32,7 +32,7 @@ func TestDocker(t *testing.T) { boot(t, "docker") }
 func boot(t *testing.T, script string) {
 	t.Parallel()
 	if *folder == "" {
-		t.Skip("`make test-live` runs it")
+		t.Skip("`.ci/release live` runs it")
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), timeLeft(t))
 	defer cancel()

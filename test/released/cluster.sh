@@ -9,7 +9,9 @@ here=$(cd "$(dirname "$0")" && pwd)
 work=$(mktemp -d)
 pids=()
 finish() {
-	for pid in "${pids[@]}"; do kill -9 "$pid" 2>/dev/null && wait "$pid" 2>/dev/null || true; done
+	for pid in "${pids[@]}"; do
+		{ kill -9 "$pid" && wait "$pid"; } 2>/dev/null || true
+	done
 	rm -rf "$work"
 }
 trap finish EXIT

@@ -3,7 +3,6 @@
 package scenario
 
 import (
-	"flag"
 	"fmt"
 	"syscall"
 	"testing"
@@ -63,14 +62,12 @@ func TestFollowerThatOwnsAShardIsKilled(t *testing.T) {
 	})
 }
 
-var tripFlag = flag.Duration("trip", 50*time.Millisecond, "round trip to a Discord that is far away")
-
 // TestLeaderIsKilledFarFromDiscord is for the machines that aren't next door to it. The bot has one
 // shard, so the node that takes over has spoken neither to the gateway nor to the API.
 func TestLeaderIsKilledFarFromDiscord(t *testing.T) {
 	run(t, func(t *testing.T) {
 		o := testcluster.OverHTTP2(testcluster.Options(1))
-		o.RoundTrip = *tripFlag
+		o.RoundTrip = 50 * time.Millisecond
 		o.Latency = -1
 		c := newCluster(t, o)
 		what := fmt.Sprintf("kill -9 of the leader, owner of the shard, Discord %v away", o.RoundTrip)

@@ -4,7 +4,6 @@ package scenario
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -20,8 +19,6 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
-
-var refusalsFlag = flag.Duration("refusals", 30*time.Second, "how long guilds refuse in TestGuildsRefuse")
 
 // useEvery is the time between two things that users do. Some of them are several events.
 const useEvery = 100 * time.Millisecond
@@ -80,7 +77,11 @@ func TestGuildsRefuse(t *testing.T) {
 		stopWatching := r.watchHealth()
 		defer stopWatching()
 
-		length, slowModes := *refusalsFlag, []time.Duration{5 * time.Second, 30 * time.Second, 6 * time.Hour}
+		length := 30 * time.Second
+		if long() {
+			length = time.Hour
+		}
+		slowModes := []time.Duration{5 * time.Second, 30 * time.Second, 6 * time.Hour}
 		began := time.Now()
 		r.use(min(length/4, 2*time.Minute), r.uses())
 		refusedFrom := time.Now()

@@ -5,7 +5,6 @@ package scenario
 import (
 	"cmp"
 	"context"
-	"flag"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -17,8 +16,6 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
-
-var ticketsFlag = flag.Int("tickets", 50, "tickets of TestTicketsAreCreatedOnce")
 
 const (
 	// ticketEvery is the mean time between two tickets, which then use half of the global limit.
@@ -46,7 +43,10 @@ type ticketRun struct {
 // be sent again.
 func TestTicketsAreCreatedOnce(t *testing.T) {
 	run(t, func(t *testing.T) {
-		r := &ticketRun{tickets: *ticketsFlag, killedAt: map[int]time.Time{}}
+		r := &ticketRun{tickets: 50, killedAt: map[int]time.Time{}}
+		if long() {
+			r.tickets = 500
+		}
 		r.cluster, r.log = publicBots(t, sim.Options{Guilds: 60, Members: 10})
 		seed := newSeed(t)
 

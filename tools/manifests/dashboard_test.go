@@ -36,7 +36,7 @@ func TestDashboard(t *testing.T) {
 // faults returns what Grafana doesn't know of a dashboard.
 func faults(t *testing.T, text []byte) (found []string) {
 	t.Helper()
-	var d dashboard.Dashboard
+	var d dashboard.Dashboard //nolint:staticcheck // the shipped dashboard has this schema
 	err := d.UnmarshalJSONStrict(text)
 	var all cog.BuildErrors
 	if err != nil && !errors.As(err, &all) {

@@ -78,7 +78,7 @@ func write(t *testing.T, path, text string) {
 	}
 }
 
-// TestSameBytes makes a release twice. What the compiler adds to that, `make release-check` looks at.
+// TestSameBytes makes a release twice. What the compiler adds to that, `tools/reproduce` looks at.
 func TestSameBytes(t *testing.T) {
 	var first, second map[string][]byte
 	t.Run("first", func(t *testing.T) { first = made(t) })

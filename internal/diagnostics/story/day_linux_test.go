@@ -131,7 +131,7 @@ func measure(t *testing.T, what string, f func() int) time.Duration {
 
 func TestADay(t *testing.T) {
 	if !*day {
-		t.Skip("takes minutes and 2 GB of disk: `make test-large` runs it")
+		t.Skip("takes minutes and 2 GB of disk: `.ci/release large` runs it")
 	}
 	dir := recordfile.Dir(t.TempDir())
 	o := optionsOf(dir)
