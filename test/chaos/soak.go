@@ -3,11 +3,12 @@
 package chaos
 
 import (
-	"bufio"
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -66,8 +67,36 @@ func (n *node) use(ctx context.Context) (u use, err error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	return u, n.metrics(ctx, map[string]*float64{"go_goroutines": &u.goroutines,
-		"go_memstats_heap_inuse_bytes": &u.heap})
+	profile, err := n.get(ctx, "/v1/debug/pprof/goroutine?debug=1")
+	if err != nil {
+		return u, err
+	}
+	u.goroutines = float64(goroutinesOutsideOfThePool(profile))
+	metrics, err := n.get(ctx, "/metrics")
+	if err != nil {
+		return u, err
+	}
+	u.heap, err = numberAfter(metrics, "\ngo_memstats_heap_inuse_bytes ")
+	return u, err
+}
+
+// goroutineGroup matches the goroutines of a profile that have the same stack: their number, and their innermost frame.
+var goroutineGroup = regexp.MustCompile(`(?m)^(\d+) @.*\n(.*)`)
+
+// goroutinesOutsideOfThePool counts a profile's goroutines, without the idle executors that package shard keeps for
+// handlers. That pool fills at a node's first large burst, which may come at any time of a run.
+func goroutinesOutsideOfThePool(profile string) int {
+	const poolSize = 256
+	all := 0
+	idle := 0
+	for _, group := range goroutineGroup.FindAllStringSubmatch(profile, -1) {
+		n, _ := strconv.Atoi(group[1]) // it is digits
+		all += n
+		if strings.Contains(group[2], "shard/executors.go") {
+			idle += n
+		}
+	}
+	return all - min(idle, poolSize)
 }
 
 // anonymousMemory returns the bytes of a process's resident memory that no file backs. The pages of a mapped file, such
@@ -77,31 +106,32 @@ func anonymousMemory(pid int) (float64, error) {
 	if err != nil {
 		return 0, err
 	}
-	_, rest, _ := strings.Cut(string(status), "\nRssAnon:")
-	var kibibytes float64
-	_, err = fmt.Sscan(rest, &kibibytes)
+	kibibytes, err := numberAfter(string(status), "\nRssAnon:")
 	return kibibytes * 1024, err
 }
 
-// metrics reads some of /metrics.
-func (n *node) metrics(ctx context.Context, want map[string]*float64) error {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, n.client.BaseURL+"/metrics", nil)
+func numberAfter(text, name string) (number float64, err error) {
+	_, rest, _ := strings.Cut(text, name)
+	_, err = fmt.Sscan(rest, &number)
+	return number, err
+}
+
+// get returns the text at a path of the node's HTTP server.
+func (n *node) get(ctx context.Context, path string) (string, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, n.client.BaseURL+path, nil)
 	if err != nil {
-		return err
+		return "", err
 	}
 	res, err := n.client.HTTP.Do(req)
 	if err != nil {
-		return err
+		return "", err
 	}
 	defer func() { _ = res.Body.Close() }()
-	lines := bufio.NewScanner(res.Body)
-	for lines.Scan() {
-		name, text, _ := strings.Cut(lines.Text(), " ")
-		if v := want[name]; v != nil {
-			*v, _ = strconv.ParseFloat(text, 64)
-		}
+	if res.StatusCode != http.StatusOK {
+		return "", fmt.Errorf("GET %s: %s", path, res.Status)
 	}
-	return lines.Err()
+	text, err := io.ReadAll(res.Body)
+	return string(text), err
 }
 
 // shortSoak is how long a run must be for its memory to be judged. In a shorter one, the nodes' bounded buffers are

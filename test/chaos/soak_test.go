@@ -4,6 +4,7 @@ package chaos
 
 import (
 	"cmp"
+	"fmt"
 	"testing"
 	"time"
 )
@@ -51,5 +52,20 @@ func TestSoakFindsGrowth(t *testing.T) {
 				t.Errorf("%q", r.violations)
 			}
 		})
+	}
+}
+
+func TestSoakCountsExecutorsThatAreBusyOrBeyondTheirPool(t *testing.T) {
+	const profile = `%d @ 0x1 0x2
+#	0x2	shard.(*dispatcher).executor+0x1	shard/executors.go:33
+
+7 @ 0x1 0x3 0x4
+#	0x3	shard.(*execution).handle+0x1	shard/execution.go:250
+#	0x4	shard.(*dispatcher).executor+0x1	shard/executors.go:25
+`
+	for idle, want := range map[int]int{1: 7, 256: 7, 300: 51} {
+		if got := goroutinesOutsideOfThePool(fmt.Sprintf(profile, idle)); got != want {
+			t.Errorf("with %d idle executors: %d goroutines, want %d", idle, got, want)
+		}
 	}
 }
