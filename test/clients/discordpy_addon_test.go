@@ -3,6 +3,8 @@
 package clients
 
 import (
+	"io/fs"
+	"os"
 	"os/exec"
 	"testing"
 
@@ -13,8 +15,18 @@ import (
 func TestDiscordPyAddon(t *testing.T) {
 	t.Parallel()
 	python := testproc.DiscordPy(t)
-	cmd := exec.CommandContext(t.Context(), python, "-m", "unittest", "discover", "-bs", "discordpy/addon")
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	const folder = "discordpy/addon"
+	files, err := fs.Glob(os.DirFS(folder), "test*.py")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no tests were found: %v", err)
+	}
+	for _, file := range files {
+		t.Run(file, func(t *testing.T) {
+			t.Parallel() // the tests mostly wait
+			cmd := exec.CommandContext(t.Context(), python, "-m", "unittest", "discover", "-bs", folder, "-p", file)
+			if out, err := cmd.CombinedOutput(); err != nil {
+				t.Fatalf("%v\n%s", err, out)
+			}
+		})
 	}
 }
