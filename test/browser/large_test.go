@@ -26,7 +26,6 @@ func TestLarge(t *testing.T) {
 	})
 	url := c.alone()
 	b.timeFirstView(url, shards) // it warms the browser up
-	b.until(`document.querySelector('[data-figure=events] b').textContent === '0'`)
 	var large, small []time.Duration
 	for range 15 {
 		small = append(small, b.timeFirstView(smallURL, 1))
@@ -35,6 +34,7 @@ func TestLarge(t *testing.T) {
 	goal.AtMost(t, "the first view; control: one shard", 300*time.Millisecond, large, small)
 
 	// What else the node does comes and goes: the page is opened and closed again and again.
+	b.until(`document.querySelector('[data-figure=events] b').textContent === '0'`)
 	var with, without []goal.Cores
 	for range 5 {
 		with = append(with, spent(t, c.Nodes["joe"].Proc.PID(), 10*time.Second))
