@@ -157,9 +157,10 @@ func (c *call) postBody(x *interaction) reply {
 	return ok(c.postFor(x, &b))
 }
 
-// target is the message of a webhook path, where "@original" is the answer.
+// target is the message of a webhook path, where "@original" is the answer. An interaction whose deferral was deleted
+// has no follow-ups, so its token finds no other message.
 func (c *call) target(x *interaction) ID {
-	if c.p[2] == "@original" {
+	if c.p[2] == "@original" || c.srv.world.history(x.channel).deletedLoading[x.original] {
 		return x.original
 	}
 	return c.id(2)
