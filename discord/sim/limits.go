@@ -15,6 +15,8 @@ var defaultLimits = map[string]Limit{
 	"reactions.modify": {Requests: 1, Window: 250 * time.Millisecond},
 	"typing":           {Requests: 5, Window: 5 * time.Second},
 	"channels.edit":    {Requests: 5, Window: 15 * time.Second},
+	"channels.name":    {Requests: 2, Window: 10 * time.Minute, Fixed: true},
+	"channels.topic":   {Requests: 2, Window: 10 * time.Minute, Fixed: true},
 	"members.edit":     {Requests: 10, Window: 10 * time.Second},
 	"members.roles":    {Requests: 10, Window: 10 * time.Second, Fixed: true},
 	"guilds.channels":  {Requests: 10, Window: 10 * time.Second},
@@ -78,6 +80,16 @@ func bucketKey(rt *route, segs []string) string {
 	return k
 }
 
+// bucket returns the bucket with a key, and creates it with the named limit if needed. The lock is held.
+func (l *limits) bucket(name, key string) *bucket {
+	b := l.buckets[key]
+	if b == nil {
+		b = &bucket{Limit: l.limitOf(name)}
+		l.buckets[key] = b
+	}
+	return b
+}
+
 // take counts a request. It returns the headers of the answer or, if the request
 // is over a limit, the 429.
 func (l *limits) take(rt *route, segs []string) (header map[string]string, refusal *reply) {
@@ -89,12 +101,7 @@ func (l *limits) take(rt *route, segs []string) (header map[string]string, refus
 			return nil, tooMany("global", wait, nil)
 		}
 	}
-	key := bucketKey(rt, segs)
-	b := l.buckets[key]
-	if b == nil {
-		b = &bucket{Limit: l.limitOf(rt.bucket)}
-		l.buckets[key] = b
-	}
+	b := l.bucket(rt.bucket, bucketKey(rt, segs))
 	wait := b.take(now)
 	header = b.header(now, rt.bucket)
 	switch {

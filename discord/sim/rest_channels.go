@@ -79,11 +79,14 @@ func editChannel(c *call) reply {
 	w := c.srv.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	g, _, thread := c.channel()
+	g, before, thread := c.channel()
 	if g == nil {
 		return unknown(10003, "Channel")
 	}
 	f := c.fields()
+	if refusal := c.srv.rest.limits.takeFields(c.id(0), decode(before), f); refusal != nil {
+		return *refusal
+	}
 	if !thread {
 		return ok(g.in(c.srv.changes.channelUpdate(g, c.id(0), pickFields(f,
 			"name", "type", "position", "topic", "nsfw",
