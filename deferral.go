@@ -3,6 +3,7 @@ package botnode
 import (
 	"context"
 	"errors"
+	"net/http"
 	"time"
 
 	dgo "github.com/disgoorg/disgo/discord"
@@ -79,6 +80,19 @@ func (c *Context) planDeferral(h *handler, gate func() error) {
 	})
 	if sent && h.autoDefer {
 		c.api.OnDeferred()
+	}
+}
+
+// surviveDeletedDeferral lets a run answer even if somebody has deleted the public "thinking" of AutoDefer, as a
+// handler that purges its channel does.
+func (c *Context) surviveDeletedDeferral(h *handler) {
+	if c.handler != InteractionsHandler || !h.autoDefer || h.ephemeral || c.source() != 0 {
+		return
+	}
+	transport := c.api.Transport
+	c.api.Transport = func() (http.RoundTripper, string, error) {
+		next, api, err := transport()
+		return rest.ChannelFallback{Interaction: deferral.Parse(c.entry.Raw), API: api, Next: next}, api, err
 	}
 }
 

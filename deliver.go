@@ -116,7 +116,11 @@ func (a *announcement) fillIn(client disgorest.Rest, unknown bool) (*dgo.Message
 	case obsolete:
 		return a.replace(client, first)
 	case isLoading(first):
-		return a.edit(client)
+		edited, err := a.edit(client)
+		if disgorest.IsJSONErrorCode(err, disgorest.JSONErrorCodeUnknownMessage) { // it was deleted after the fetch
+			return a.followUp(client)
+		}
+		return edited, err
 	case a.Notice && !a.hasTextOf(first): // first is the handler's own answer, which must stay
 		return a.followUp(client)
 	case a.Notice, a.direct && unknown: // an earlier attempt has sent this message

@@ -270,6 +270,7 @@ func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 		t.OnWait = c.warnOfWait
 		c.autoDefer = h.autoDefer
 		c.reply.private.Store(h.ephemeral)
+		c.surviveDeletedDeferral(h)
 		c.planDeferral(h, d.Gate)
 		return c.run(h, func() error { return attempt.Wait(ctx) })
 	})

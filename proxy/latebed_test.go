@@ -110,6 +110,7 @@ func (l *lateBed) addFaulty(n *bedNode) {
 	f := &faultyNode{bedNode: n, l: l, latency: time.Duration(1+4*len(l.faulty)) * time.Millisecond}
 	trip, err := rest.New(rest.Options{
 		BaseURL: "http://discord.example/api/v10", Transport: f, Memory: bedMemory{n}, Wall: f.Wall,
+		Token: l.discord.Token,
 	})
 	if err != nil {
 		l.t.Fatal(err)
@@ -272,10 +273,10 @@ func (l *lateBed) interact(number int, message gjson.Result) {
 	l.requests()
 	l.in, l.at = in, l.faulty[0].Wall().UnixMilli()
 	l.emit(discord.EventInteractionCreate, guildID(0), fmt.Appendf(nil,
-		`{"id":"%d","application_id":"99","type":%d,"token":%q,"guild_id":"%d",`+
+		`{"id":"%d","application_id":"99","type":%d,"token":%q,"guild_id":"%d","channel_id":"%d",`+
 			`"authorizing_integration_owners":{%q:"1"},"member":{"permissions":"%d"},`+
 			`"data":{"name":"x","custom_id":"x"},"message":%s}`,
-		in.ID, number, in.Token, guildID(0), owner, permissions, message.Raw))
+		in.ID, number, in.Token, guildID(0), l.channel, owner, permissions, message.Raw))
 }
 
 // awaitUser has the running event's listener wait for a user.

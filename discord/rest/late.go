@@ -256,7 +256,7 @@ func (l *Late) endLoading(ctx context.Context, m shown) error {
 		return nil
 	}
 	_, err := l.webhook(WithObserver(ctx, nil), http.MethodPatch, originalPath, stubMessage())
-	if status, _ := refusalOf(err); status == http.StatusNotFound { // another node has withdrawn the deferral
+	if status, _ := refusalOf(err); status == http.StatusNotFound { // the deferral was withdrawn or deleted
 		return nil
 	}
 	return err

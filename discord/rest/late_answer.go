@@ -212,7 +212,10 @@ func (d *delivery) deliverMessage(ctx context.Context) error {
 	}
 	// An edit is enough if it has the answer's full effect. It can't, for example, change who sees the message.
 	if d.showsOpenDeferral() && l.Fills(d.message.payload, deferral.Private(d.shown.raw)) {
-		return d.edit(ctx)
+		err := d.edit(ctx)
+		if _, code := refusalOf(err); code != codeUnknownMessage { // else it was deleted after the fetch
+			return err
+		}
 	}
 	return d.followUp(ctx, d.message, answered)
 }

@@ -13,8 +13,8 @@ import (
 
 // Interaction has those parts of an INTERACTION_CREATE that are needed to defer and to answer it.
 type Interaction struct {
-	ID, Application, User discord.Snowflake
-	Token                 string
+	ID, Application, User, Channel discord.Snowflake
+	Token                          string
 	// Type is Discord's number for Kind.
 	Type int64
 	Kind origin.Kind
@@ -46,7 +46,7 @@ func Parse(raw []byte) Interaction {
 	in := Interaction{
 		ID: o.Message, Application: id(raw, "application_id"), User: o.User, Kind: o.Kind, Name: o.Name,
 		Token: jsonscan.String(jsonscan.Get(raw, "token")), Source: id(message, "id"),
-		Parent: id(jsonscan.Get(message, "interaction_metadata"), "id"),
+		Parent: id(jsonscan.Get(message, "interaction_metadata"), "id"), Channel: o.Channel,
 	}
 	in.Type, _ = jsonscan.Int(jsonscan.Get(raw, "type"))
 	owners := jsonscan.Get(raw, "authorizing_integration_owners") // "0" is the guild's install, "1" the user's

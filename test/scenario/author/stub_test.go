@@ -45,6 +45,46 @@ func TestAutoDeferKeepsWhatAnEditWouldLose(t *testing.T) {
 	}
 }
 
+func TestHandlerAnswersAfterItHasPurgedItsAutoDeferral(t *testing.T) {
+	purge := func(i *botnode.Interaction) error {
+		api, err := i.REST()
+		if err != nil {
+			return err
+		}
+		thinking, err := api.GetInteractionResponse(i.ApplicationID(), i.Token())
+		if err != nil {
+			return err
+		}
+		return api.DeleteMessage(thinking.ChannelID, thinking.ID)
+	}
+	for name, acts := range map[string][]act{
+		"reply": {purge, replying("a"), editing("b"), whispering("s")},
+		"defer": {purge, deferring(false), editing("b")},
+	} {
+		simtest.Sub(t, name, func(t *testing.T) {
+			deferred := make(chan struct{})
+			result := make(chan error, 1)
+			tb := simbot.Start(t, func() *botnode.Bot {
+				b := doBot(func(i *botnode.Interaction) error {
+					<-deferred
+					result <- inTurn(i, acts)
+					return nil
+				})()
+				b.SetOptions(botnode.InteractionsHandler, botnode.AutoDefer(false))
+				return b
+			})
+			tb.Command("do", nil).Callback()
+			close(deferred)
+			if err := <-result; err != nil {
+				t.Fatal(err)
+			}
+			if left := shown(t, tb); !slices.Equal(left, []string{"b"}) {
+				t.Errorf("%q are left", left)
+			}
+		})
+	}
+}
+
 // The first run takes some steps of a deferral's replacement, as one does whose node dies.
 func TestRepeatFinishesTheReplacementOfADeferral(t *testing.T) {
 	stub := func(i *botnode.Interaction) error { return errorOf(i.Edit(interactions.Stub())) }
