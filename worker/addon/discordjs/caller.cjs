@@ -14,16 +14,24 @@ const BETWEEN = [
 const known = new Map();
 
 /**
- * Returns the file that has called the running hook, or '' if Node.js or the add-on has called it.
- * @param {number} depth how many frames of the stack to look at. Each takes time.
+ * Returns the innermost frames of the stack, beginning with this function's own.
+ * @param {number} depth
  */
-function caller(depth = 10) {
+function callSites(depth) {
   const { prepareStackTrace, stackTraceLimit } = Error;
   Error.prepareStackTrace = (_, sites) => sites; // makes `stack` an array of frames in place of a text
   Error.stackTraceLimit = depth;
   const sites = /** @type {NodeJS.CallSite[]} */ (/** @type {unknown} */ (new Error().stack));
   Object.assign(Error, { prepareStackTrace, stackTraceLimit });
-  const files = sites.map((site) => site.getFileName() ?? '');
+  return sites;
+}
+
+/**
+ * Returns the file that has called the running hook, or '' if Node.js or the add-on has called it.
+ * @param {number} depth how many frames of the stack to look at. Each takes time.
+ */
+function caller(depth = 10) {
+  const files = callSites(depth + 1).map((site) => site.getFileName() ?? '');
   const found = files.find((file) => !BETWEEN.includes(file)) ?? '';
   return found.startsWith('node:') || found.startsWith(__dirname) ? '' : found;
 }
@@ -53,4 +61,4 @@ function isOutsidePackages(file) {
   }
 }
 
-module.exports = { caller, isProgram, isProgramProcess };
+module.exports = { callSites, caller, isProgram, isProgramProcess };

@@ -35,6 +35,8 @@ class WorkState {
   continuations = new Set();
   /** @type {Set<any>} the program's timers that lead into the background */
   longTimers = new Set();
+  /** @type {import('./sleeps.cjs').Sleeps | undefined} is set for an event of a backlog */
+  sleeps;
   /** The work has begun to wait for an event of Discord. */
   awaitsEvent = false;
   /** Some of the work has awaited a timer, and has gone on in the background. */

@@ -41,6 +41,7 @@ function notePromise(promise, parent) {
   contexts.set(promise, context);
   if (race) race.result ??= context; // a race first makes the promise that it returns
   if (parent) work.continuations.add(context);
+  else if (pausedMs <= PAUSES_MS) work.sleeps?.notePromise(context);
   if (pausedMs <= PAUSES_MS) work.lastActiveAt = performance.now();
 }
 
@@ -83,6 +84,7 @@ function noteResource(_id, type, _trigger, resource) {
   contexts.set(resource, { work, kind: isInput ? 'input' : 'other', pausedMs: running.pausedMs });
   if (running.pausedMs > PAUSES_MS || NO_OPERATIONS.test(type)) return;
   work.lastActiveAt = performance.now();
+  work.sleeps?.noteResource(type);
   if (type === 'Immediate') {
     work.operations.set(resource, { what: type, askedAt: -Infinity });
   } else if (type in OPERATIONS || !(type in NODE_TYPES)) {

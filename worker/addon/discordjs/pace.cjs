@@ -1,11 +1,13 @@
 // Tells the botnode node when an event of a backlog is idle: when none of the work that it has begun is left, awaited
 // or not. After a restart, the node sends the events that have piled up one after the other, so that two commands which
 // were seconds apart don't run at once. The report lets the next event go without further waiting.
+// As for loading, a sleep that leads into the background is no work, and neither is what follows it.
 'use strict';
 
 const { clearTimeout, setImmediate, setTimeout } = require('node:timers');
 const { CAN_WATCH } = require('./contexts.cjs');
 const link = require('./link.cjs');
+const { Sleeps } = require('./sleeps.cjs');
 const { Work, outsideWork } = require('./work.cjs');
 
 /** How long an event is watched. The node counts it for 5 s, after a wait of up to 10 s for a rate limit. */
@@ -55,6 +57,7 @@ function runPaced(event, position, dispatch) {
   forget(position); // after a new login, the same event may come again
   const timer = setTimeout(forget, WATCH_MS, position).unref();
   const work = new Work(scheduleReport);
+  work.sleeps = new Sleeps();
   watched.set(position, { work, timer });
   scheduleReport();
   work.run(dispatch);

@@ -132,7 +132,8 @@ function turn(timer) {
  * @type {(...args: Parameters<Setter>) => Promise<unknown>}
  */
 async function sleep(set, args, origin) {
-  const timer = note({ _destroyed: false }, args[0], origin);
+  const timer = { _destroyed: false, isSleep: true };
+  note(timer, args[0], origin);
   try {
     const value = await set(...args);
     if (origin.job) await turn(timer);

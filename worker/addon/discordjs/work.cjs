@@ -60,7 +60,8 @@ class Work extends WorkState {
     if (this.awaitsEvent) return true; // which of the continuations waits for that event isn't known
     for (const continuation of this.continuations) {
       // The loser of a race may never settle, as when it waits for a timeout that has been cleared.
-      if (!continuation.race?.result?.settled) return false;
+      if (continuation.race?.result?.settled) continue;
+      if (!this.sleeps?.explains(continuation)) return false;
     }
     return true;
   }
@@ -124,8 +125,13 @@ function asRequest(request) {
 function notePause(timer, ms, file) {
   const context = currentContext();
   if (!context || context.pausedMs > PAUSES_MS) return;
-  if (context.pausedMs + (Number(ms) || 0) > PAUSES_MS) context.work.longTimers.add(timer);
-  else context.work.operations.set(timer, { what: `a timer in ${file}`, askedAt: Infinity });
+  const { work } = context;
+  if (context.pausedMs + (Number(ms) || 0) > PAUSES_MS) {
+    work.longTimers.add(timer);
+    work.sleeps?.noteLongTimer(timer);
+  } else {
+    work.operations.set(timer, { what: `a timer in ${file}`, askedAt: Infinity });
+  }
 }
 
 /** Is called when the running code begins to wait for an event of Discord. */

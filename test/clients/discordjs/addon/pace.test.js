@@ -15,7 +15,29 @@ const WORKING = {
     Promise.race((function* () { yield 1; yield (async () => { await late; saved(); })(); })());
   }`,
   'a request': `(m) => { m.reply('a').then(saved); }`,
-  'a query after a long sleep': `() => { sleep(2100).then(() => db.query(20)).then(saved); }`,
+  'a query after the longest short sleep': `() => { sleep(2000).then(() => db.query(20)).then(saved); }`,
+  'a query before a long sleep': `async () => { await db.query(20); saved(); sleep(60_000).then(saved); }`,
+  'a query beside a long sleep': `() => { Promise.all([sleep(60_000), db.query(50).then(saved)]); }`,
+  'a wait for a package beside a long sleep': `() => {
+    const answer = new Promise((resolve) => db.later(50, resolve));
+    setTimeout(() => {}, 60_000);
+    promises.setTimeout(60_000).then(saved);
+    answer.then(saved);
+  }`,
+  'a child process under a time limit': `async () => {
+    await new Promise((resolve, reject) => {
+      setTimeout(reject, 60_000);
+      require('node:child_process').spawn('sleep', ['0.1']).on('exit', resolve);
+    });
+    saved();
+  }`,
+  'a query under a time limit': `async () => {
+    await new Promise((resolve, reject) => {
+      setTimeout(reject, 60_000);
+      db.call(50, resolve);
+    });
+    saved();
+  }`,
   'a query beside a collector': `(m) => { m.channel.createMessageCollector(); db.query(50).then(saved); }`,
   'an awaited child process': `async () => {
     await require('node:util').promisify(require('node:child_process').execFile)('sleep', ['0.1']);
@@ -39,6 +61,18 @@ const IGNORING = {
   'a reminder': `() => { setTimeout(() => {}, 60_000); }`,
   'a cleared timer': `() => { clearTimeout(setTimeout(() => {}, 500)); }`,
   'a line of output': `() => console.log('seen')`,
+};
+/** Listeners that end up asleep. */
+const SLEEPING = {
+  'an awaited sleep': `async (m) => { await m.reply('a'); await db.query(1); await sleep(60_000); }`,
+  'an unawaited sleep': `() => { (async () => { await sleep(60_000); })().catch(saved); }`,
+  'a returned sleep': `async () => { await (async () => sleep(60_000))(); }`,
+  'the sleeps of Node.js': `() => Promise.all([
+    promises.setTimeout(60_000, 1, { signal: new AbortController().signal }),
+    promises.scheduler.wait(60_000),
+    require('node:util').promisify(setTimeout)(60_000),
+  ])`,
+  'sleeps that add up': `async () => { await sleep(100); for (;;) await sleep(1950); }`,
 };
 
 /** Runs a program whose messages name their listener. `saved` uses the link, which keeps its order with `idle`. */
@@ -87,6 +121,18 @@ test('an event that is ignored is idle at once', async (t) => {
   const node = await run(t, IGNORING);
   for (const name of Object.keys(IGNORING)) {
     await t.test(name, async () => assert.deepEqual(await pace(node, name, () => true), ['idle']));
+  }
+});
+
+test('a long sleep is no work, awaited or not', async (t) => {
+  const node = await run(t, SLEEPING);
+  for (const name of Object.keys(SLEEPING)) {
+    await t.test(name, async () => {
+      const n = ++position;
+      node.dispatch('BOTNODE', { pace: [n] });
+      node.event('run', n, 'MESSAGE_CREATE', message(n, name));
+      await node.until(() => node.idle.includes(n));
+    });
   }
 });
 

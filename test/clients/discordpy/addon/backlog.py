@@ -70,6 +70,42 @@ async def long_timer():
     bot.loop.call_later(600, begin_work)
 
 
+async def long_sleep():
+    await asyncio.sleep(600)
+
+
+async def sleeping_task():
+    kept.append(asyncio.create_task(long_sleep()))
+
+
+async def bare_sleep():
+    kept.append(asyncio.create_task(asyncio.sleep(600)))
+
+
+async def awaited_sleepers():
+    await asyncio.gather(long_sleep(), asyncio.wait_for(long_sleep(), 700))
+
+
+async def sleeps_that_add_up():
+    await asyncio.sleep(0.1)
+    while True:
+        await asyncio.sleep(1.95)
+
+
+async def delete_after():
+    await bot.get_channel(20).send("answer", delete_after=600)
+
+
+async def work_beside_sleep():
+    await asyncio.gather(long_sleep(), work())
+
+
+async def work_before_awaiting_sleep():
+    sleeper = asyncio.create_task(long_sleep())
+    await work()
+    await sleeper
+
+
 async def job():
     kept.append(tasks.loop(count=1)(work).start())
 

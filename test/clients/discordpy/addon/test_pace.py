@@ -34,7 +34,10 @@ class Pace(WithBacklog):
         await self.is_next_idle(await self.finish("nothing", paced=True))
 
     async def test_an_event_is_idle_when_its_work_has_ended(self):
-        for case in ("work", "task", "request", "executor", "task_after_executor", "callback", "short_timer"):
+        for case in (
+            "work", "task", "request", "executor", "task_after_executor", "callback", "short_timer",
+            "work_beside_sleep", "work_before_awaiting_sleep",
+        ):
             with self.subTest(case):
                 await self.finish("reset")
                 self.node.answering.clear()
@@ -55,6 +58,13 @@ class Pace(WithBacklog):
         held = await self.send("nothing", mode="hold")
         await self.node.dispatch("BOTNODE", {"pace": [held], "run": [held]})
         await self.is_next_idle(held)
+
+    async def test_a_long_sleep_is_no_work(self):
+        for case in (
+            "long_sleep", "sleeping_task", "bare_sleep", "awaited_sleepers", "sleeps_that_add_up", "delete_after",
+        ):
+            with self.subTest(case):
+                await self.is_next_idle(await self.send(case, paced=True))
 
     async def test_an_event_that_awaits_a_user_is_idle(self):
         for case in ("ask", "await_view"):

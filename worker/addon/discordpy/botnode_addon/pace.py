@@ -2,6 +2,7 @@
 
 After a restart, the node sends the events that have piled up one after the other, so that two commands which were
 seconds apart don't run at once. The report lets the next event go without further waiting.
+As for loading, a sleep that leads into the background is no work, and neither is what follows it.
 """
 
 from __future__ import annotations
@@ -12,13 +13,16 @@ from functools import partial
 from types import FrameType
 from typing import Any, Iterable
 
-from . import unawaited
+from . import stacks, unawaited
 from .events import Event, Tracker, own_event
+from .follow import works_for_event
 from .link import Link
-from .timers import is_short_pause
+from .timers import in_background, is_short_pause, runs_in_background
 
 # How long an event is watched, in seconds. The node counts it for 5 s, after a wait of up to 10 s for a rate limit.
 WATCH_TIMEOUT = 15.0
+# How often an event with a task in the background is checked. No hook tells when its other tasks come to await that.
+POLL_INTERVAL = 0.02
 
 
 class Pace:
@@ -31,6 +35,7 @@ class Pace:
         self._asked: set[int] = set()  # the positions of such events that haven't begun
         self._watched: dict[Event, _Work] = {}
         self._to_check: list[Event] = []  # the events that may be idle; not empty while a report is due
+        self._is_polling = False
 
     def ask(self, positions: Iterable[int]) -> None:
         self._asked.update(positions)
@@ -51,10 +56,15 @@ class Pace:
         # An event counts its tasks itself, except for a tasks.loop that it starts. The end of that work can't be seen.
         if getattr(task.get_coro(), "__qualname__", "").endswith("Loop._loop"):
             never_idle()
+        event = own_event()
+        if (event is not None) and (event in self._watched):
+            self._watched[event].tasks.append(task)
+            if runs_in_background():
+                in_background.add(task)
 
     def executor_called(self, future: asyncio.Future[Any]) -> None:
         event = own_event()
-        if (event is not None) and (event in self._watched):
+        if (event is not None) and (event in self._watched) and not runs_in_background():
             self._watched[event].unawaited += 1
             future.add_done_callback(partial(self._end_unawaited, event))
 
@@ -82,11 +92,20 @@ class Pace:
             self._forget(event)
         if idle and not self._tracker.stopped:
             self._link.send("idle", events=[event.pos for event in idle])
+        if (not self._is_polling) and any(work.has_sleeper() for work in self._watched.values()):
+            self._is_polling = True
+            self._loop.call_later(POLL_INTERVAL, self._poll)
+
+    def _poll(self) -> None:
+        self._is_polling = False
+        for event in self._watched:
+            self._check_soon(event)
 
     def _is_idle(self, event: Event) -> bool:
         if event.on_rest is None:  # the event is no longer watched, or never_idle was called
             return False
-        return (event.pending <= event.waits_for_users) and (self._watched[event].unawaited == 0)
+        work = self._watched[event]
+        return (event.pending <= event.waits_for_users + work.count_asleep()) and (work.unawaited == 0)
 
     def _forget(self, event: Event) -> None:
         event.on_rest = None
@@ -101,6 +120,32 @@ class _Work:
     def __init__(self, expiry: asyncio.TimerHandle) -> None:
         self.expiry = expiry
         self.unawaited = 0  # the event's calls of executors and its timers that are pending
+        self.tasks: list[asyncio.Task[Any]] = []
+
+    def has_sleeper(self) -> bool:
+        return any(task in in_background for task in self.tasks)
+
+    def count_asleep(self) -> int:
+        """Returns how many of the tasks that Event.pending counts are asleep."""
+        if not self.has_sleeper():
+            return 0
+        return sum(works_for_event(task) and _is_asleep(task) for task in self.tasks if not task.done())
+
+
+def _is_asleep(future: Any, waiters: tuple[Any, ...] = ()) -> bool:
+    """Reports whether a future is a task that is in the background, or awaits only such tasks.
+
+    waiters are the tasks that await this one.
+    """
+    if future in in_background:
+        return True
+    awaited = getattr(future, "_fut_waiter", None)
+    if (awaited is None) or awaited.done() or (future in waiters):
+        return False
+    frames = stacks.frames_of(future)
+    parts = stacks.futures_of(future, frames[-1]) if frames else []
+    pending = [part for part in parts if asyncio.isfuture(part) and not part.done()]
+    return bool(pending) and all(_is_asleep(part, (*waiters, future)) for part in pending)
 
 
 def never_idle() -> None:

@@ -7,7 +7,8 @@ Any other timer is a job, such as an hourly announcement, which the next process
 process, and the pause holds the job when its timer is due. There is one exception: a task that began after the pause
 may sleep once at each place, since it isn't known to be periodic.
 
-The hooks also add up for how long some code has slept. After PAUSES it is in the background, and no part of loading.
+The hooks also add up for how long some code has slept. After PAUSES it is in the background: it is no part of loading,
+and a backlog doesn't wait for it.
 """
 
 from __future__ import annotations
@@ -23,6 +24,7 @@ from contextvars import Context, ContextVar, copy_context
 from typing import Any, Awaitable, Iterator
 
 from . import pause
+from .events import own_event
 from .origin import by_event
 from .patch import around, find
 from .program import is_program
@@ -69,6 +71,8 @@ async def sleep(delay: float, *args: Any, **kwargs: Any) -> Any:
     code = caller.f_code
     own = is_program(code.co_filename)
     if by_event():
+        if (code.co_name in _DELETIONS) or not in_discord_library(caller):
+            _pause_in_event(delay)
         return await (counted(sleeping) if own or code.co_name in _DELETIONS else sleeping)
     place = (code, caller.f_lasti)
     is_retry_of_loop = code.co_name == _RETRY and "/ext/tasks/" in code.co_filename
@@ -91,6 +95,14 @@ def _pause(delay: float) -> None:
     _paused.set(_paused.get() + delay)
     if runs_in_background():
         in_background.add(task)
+
+
+def _pause_in_event(delay: float) -> None:
+    """Adds up the sleeps of an event that pace.py watches, and tells it when one leads into the background."""
+    if (event := own_event()) and event.on_rest:
+        _pause(delay)
+        if runs_in_background():
+            event.on_rest(event)
 
 
 def runs_in_background() -> bool:
