@@ -34,7 +34,7 @@ type bucket struct {
 	window   window
 	refill   refill
 	inflight int             // requests that have a slot and no answer yet
-	stops    map[string]stop // 429s in force, by route; "" for the whole bucket
+	stops    map[string]stop // 429s in force, by Request.sublimitKey; "" for the whole bucket
 	used     time.Time       // last use, for the sweep
 	mode     *mode           // shared with the limiter
 	// newestAnswered is the latest time at which a request got its slot, among the requests that have their answer.
@@ -104,9 +104,9 @@ func (b *bucket) room(now time.Time) int {
 	return min(b.window.slots(now), b.refill.slots(now)) - b.inflight
 }
 
-// next returns the index in the queue of the first waiter whose route isn't stopped, or -1.
+// next returns the index in the queue of the first waiter that no sublimit stops, or -1.
 func (b *bucket) next(now time.Time) int {
-	return slices.IndexFunc(b.queue, func(w *waiter) bool { return !now.Before(b.stops[w.req.Route].until) })
+	return slices.IndexFunc(b.queue, func(w *waiter) bool { return !now.Before(b.sublimitOf(w.req).until) })
 }
 
 // wakeAt is when a waiting request may next be sent if no answer arrives. It is zero if only an answer can tell.
@@ -120,9 +120,9 @@ func (b *bucket) wakeAt(now time.Time) time.Time {
 	switch {
 	case now.Before(b.stops[""].until):
 		return b.stops[""].until
-	case b.next(now) < 0: // every waiter's route is stopped, so wake when the first stop ends
+	case b.next(now) < 0: // every waiter is stopped by a sublimit, so wake when the first stop ends
 		for _, w := range b.queue {
-			if until := b.stops[w.req.Route].until; at.IsZero() || until.Before(at) {
+			if until := b.sublimitOf(w.req).until; at.IsZero() || until.Before(at) {
 				at = until
 			}
 		}
@@ -181,14 +181,22 @@ func (b *bucket) why(now time.Time, w *waiter) Scope {
 	return ScopeUser
 }
 
-// stopOf returns the stop that applies to a request for longest: that of its route, or that of the whole bucket.
+// stopOf returns the stop that applies to a request for longest: that of its sublimit, or that of the whole bucket.
 func (b *bucket) stopOf(r Request) stop {
 	all := b.stops[""]
-	own := b.stops[r.Route]
+	own := b.sublimitOf(r)
 	if own.until.After(all.until) {
 		return own
 	}
 	return all
+}
+
+// sublimitOf returns the stop that applies to a request, and not to the whole bucket.
+func (b *bucket) sublimitOf(r Request) stop {
+	if r.IgnoresSublimits {
+		return stop{}
+	}
+	return b.stops[r.sublimitKey()]
 }
 
 // observe records the end of a request of this bucket. The caller has lowered inflight.
@@ -199,7 +207,7 @@ func (b *bucket) observe(now time.Time, w *waiter, a Answer) {
 		return
 	case a.Fate == Lost || a.Bucket == "":
 		b.uncounted(now, a)
-	case !a.isSublimit(): // a 429 about another limit leaves the counts as they were
+	case a.hasBucketCounts():
 		b.state = known
 		*b.kind = b.kind.infer(b.window, a)
 		b.window.count(now, a)
@@ -235,28 +243,22 @@ func (b *bucket) countLost(by time.Time) {
 	b.refill.countLost(by)
 }
 
-// isSublimit is true for a 429 from a bucket that has slots left. Such a 429 is about another limit, such as
-// that on renaming a channel, and affects only its own route.
-func (a Answer) isSublimit() bool {
-	return a.Status == http.StatusTooManyRequests && a.Bucket != "" && a.Remaining > 0
-}
-
-// block obeys a 429: it stops the bucket, or only the request's route, for the time that the answer names.
+// block obeys a 429: it stops the bucket, or only the requests of a sublimit, for the time that the answer names.
 func (b *bucket) block(now time.Time, r Request, a Answer) {
-	route := ""
+	key := ""
 	if a.isSublimit() {
-		route = r.Route
+		key = r.sublimitKey()
 	}
-	b.stop(route, stop{now.Add(a.RetryAfter + resetMargin), a.Scope})
+	b.stop(key, stop{now.Add(a.RetryAfter + resetMargin), a.Scope})
 }
 
-// stop makes a route wait, or the whole bucket if route is "".
-func (b *bucket) stop(route string, s stop) {
+// stop makes the requests of a sublimit wait, or the whole bucket if key is "".
+func (b *bucket) stop(key string, s stop) {
 	if b.stops == nil {
 		b.stops = map[string]stop{}
 	}
-	if s.until.After(b.stops[route].until) {
-		b.stops[route] = s
+	if s.until.After(b.stops[key].until) {
+		b.stops[key] = s
 	}
 }
 
@@ -293,8 +295,8 @@ func (b *bucket) remove(w *waiter) {
 func (b *bucket) absorb(o *bucket) {
 	o.absorbedBy = b
 	b.inflight += o.inflight
-	for route, s := range o.stops {
-		b.stop(route, s)
+	for key, s := range o.stops {
+		b.stop(key, s)
 	}
 	for _, w := range o.queue {
 		b.push(w)

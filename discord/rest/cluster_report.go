@@ -130,9 +130,9 @@ func (b *bucket) report(now time.Time) bucketReport {
 	for _, at := range w.lost {
 		k.Lost = append(k.Lost, at.Sub(now))
 	}
-	for route, s := range b.stops {
+	for key, s := range b.stops {
 		if s.until.After(now) {
-			k.Stops[route] = stopReport{s.until.Sub(now), s.scope}
+			k.Stops[key] = stopReport{s.until.Sub(now), s.scope}
 		}
 	}
 	return k
@@ -176,8 +176,8 @@ func (l *localLimiter) changed(since, now time.Time) []bucketReport {
 // mergeReport merges another node's report of the bucket. For each count it keeps the value that leaves less room. It
 // adds nothing up, because the report may repeat what this node has itself reported when the other node was the leader.
 func (b *bucket) mergeReport(now time.Time, k bucketReport) {
-	for route, s := range k.Stops {
-		b.stop(route, stop{now.Add(s.For), s.Scope})
+	for key, s := range k.Stops {
+		b.stop(key, stop{now.Add(s.For), s.Scope})
 	}
 	b.state = known
 	b.used = now

@@ -74,9 +74,9 @@ func (b *timedBody) Close() error {
 }
 
 // CallerRetries returns a context for the requests of a library that has its own rules for failures, and so gets
-// Discord's answers as they are, also a 429. Such a request doesn't wait for the end of a ban, and is sent to a webhook
-// that is gone. Its route is paused only while invalid requests are running out. It is repeated only after the one
-// failure that the libraries don't repeat: see HungUp.
+// Discord's answers as they are, also a 429. Such a request doesn't wait for the end of a ban or sublimit, and is sent
+// to a webhook that is gone. Its route is paused only while invalid requests are running out. It is repeated only after
+// the one failure that the libraries don't repeat: see HungUp.
 func CallerRetries(ctx context.Context) context.Context {
 	return context.WithValue(ctx, callerRetriesKey, true)
 }

@@ -48,6 +48,11 @@ type Request struct {
 	// by that time. Such a request fails only if a wait is known in advance to be longer than the time that was left
 	// when the request began to wait.
 	Patient bool `json:",omitempty"`
+	// Fields is a hash of the names of the fields that a PATCH sets, or "". A sublimit, which is a 429 that the
+	// bucket's counts don't explain, stops only the requests with the same Route and Fields.
+	Fields string `json:",omitempty"`
+	// IgnoresSublimits is true if the request is sent during such a stop, since its caller handles the 429 itself.
+	IgnoresSublimits bool `json:",omitempty"`
 	// Since is when the request began to wait; the oldest goes first. A retry keeps it, and so keeps its
 	// position. It is unique within a RoundTripper. Other nodes are sent the age, never the time.
 	Since time.Time `json:"-"`

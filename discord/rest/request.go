@@ -47,12 +47,13 @@ func (t *RoundTripper) prepare(req *http.Request, attempt *Attempt) (*call, erro
 		return nil, err
 	}
 	c.path = "/" + strings.Join(segments(path), "/")
+	c.callerRetries = req.Context().Value(callerRetriesKey) != nil
 	c.limit = Request{
 		Route: c.route.Key + ageClass(c.route, path, time.Now()), Major: c.route.Major,
 		Identity: who, Exempt: c.route.Interaction, Since: t.uniqueNow(), Template: c.route.Template,
+		Fields: editedFields(c.out), IgnoresSublimits: c.callerRetries,
 	}
 	c.safe = idempotent(c.route.Method) || isSafe(req.Context())
-	c.callerRetries = req.Context().Value(callerRetriesKey) != nil
 	if err := c.identify(); err != nil {
 		return nil, fmt.Errorf("rest: %s: body: %w", c.route.Key, err)
 	}
