@@ -25,6 +25,9 @@ type GuildView struct {
 	Presences bool
 	// VoiceStates includes the voice states. Without it, their list is empty.
 	VoiceStates bool
+	// Newest, if set, makes AllMembers leave out the members who may have left unseen, unless Newest has seen them
+	// since. It is the same cache, or a later state of it.
+	Newest *Cache
 }
 
 // AppendGuildCreate appends the d of a GUILD_CREATE for a cached guild. The list of a kind that is
@@ -47,14 +50,21 @@ func (c *Cache) AppendGuildCreate(dst []byte, guild discord.Snowflake, view Guil
 	dst = append(dst, `],"members":[`...)
 	switch view.Members {
 	case AllMembers:
-		for _, o := range c.GuildMembersWithUsers(guild, 0) {
-			dst = appendElement(dst, o)
+		for user, o := range c.GuildMembersWithUsers(guild, 0) {
+			if view.Newest == nil || !c.Unverified(guild, user) || view.Newest.isVerifiedMember(guild, user) {
+				dst = appendElement(dst, o)
+			}
 		}
 	case MembersInUse:
 		dst = c.appendInUse(dst, guild, view.Presences)
 	case NoMembers:
 	}
 	return append(dst, "]}"...)
+}
+
+// isVerifiedMember reports whether a member is cached, and can't have left unseen.
+func (c *Cache) isVerifiedMember(guild, user discord.Snowflake) bool {
+	return c.tables[Members].recs.has(key{uint64(guild), uint64(user)}) && !c.Unverified(guild, user)
 }
 
 // appendInUse appends the members that MembersInUse stands for to a JSON array whose closing bracket is still missing.

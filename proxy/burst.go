@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"encoding/json"
 	"time"
 
@@ -16,6 +17,7 @@ type burst struct {
 	sid         string       // the session's id
 	last        int64        // the sequence number of the burst's last event
 	frozen      *cache.Cache // the snapshot
+	newest      *cache.Cache // the present cache, if the client catches up from an earlier snapshot
 	application []byte       // the bot's application, as in READY
 	guilds      []discord.Snowflake
 	threshold   int       // large_threshold of IDENTIFY
@@ -114,6 +116,8 @@ func (b *burst) view(guild discord.Snowflake, s *session) cache.GuildView {
 	v := cache.GuildView{
 		Members: cache.AllMembers, Presences: s.intents.Has(discord.IntentGuildPresences),
 		VoiceStates: s.intents.Has(discord.IntentGuildVoiceStates),
+		// A library would keep the members who have left unseen, and by their count might take its list for complete.
+		Newest: cmp.Or(b.newest, b.frozen),
 	}
 	threshold := b.threshold
 	if threshold < minThreshold || threshold > maxThreshold {

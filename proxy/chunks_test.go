@@ -29,6 +29,9 @@ func TestNoChunkIsOlderThanAnEventBefore(t *testing.T) {
 				gone = true
 			case discord.EventGuildMembersChunk:
 				n++
+				if got := m.chunk(t); got.Index < 2 && len(got.Members) != chunkSize {
+					t.Fatalf("chunk %d has %d members, so discord.js would stop there", got.Index, len(got.Members))
+				}
 				if gone && strings.Contains(string(m.D), `"1000"`) {
 					stale++
 				}

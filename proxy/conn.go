@@ -231,7 +231,7 @@ func (c *conn) established() bool {
 func (c *conn) detachSession() {
 	c.phase = waiting
 	c.burst = nil
-	c.asked = nil
+	c.asked = askedMembers{}
 	c.heldCommands = nil
 	c.answers = nil
 	if s := c.stored(); s != nil {

@@ -2,9 +2,7 @@ package proxy
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
-	"math/rand/v2"
 	"strconv"
 	"strings"
 
@@ -20,47 +18,6 @@ const (
 	maxFound  = 100  // results for a prefix or for a list of users
 )
 
-// askedMembers are a connection's requests for members that Discord has yet to answer. It maps the nonce that was sent
-// to Discord to the client's own nonce.
-type askedMembers map[string]string
-
-// maxAsked bounds askedMembers, since Discord may never answer some requests.
-const maxAsked = 256
-
-// answer gives Discord's answer to a request for members the nonce that the client had chosen, and forgets the request
-// after its last answer. mine is false if the request wasn't this connection's.
-func (r askedMembers) answer(event string, d []byte) (out []byte, mine bool) {
-	at := d
-	if event == discord.EventRateLimited {
-		at = jsonscan.Get(d, "meta")
-	}
-	nonce := jsonscan.String(jsonscan.Get(at, "nonce"))
-	theirs, mine := r[nonce]
-	if !mine || !strings.HasPrefix(nonce, fsm.ClientNonce) {
-		return nil, false
-	}
-	at = withNonce(at, theirs)
-	if event == discord.EventRateLimited {
-		delete(r, nonce)
-		return jsonscan.Merge(nil, d, append(append([]byte(`{"meta":`), at...), '}'), nil), true
-	}
-	index, _ := jsonscan.Int(jsonscan.Get(d, "chunk_index"))
-	count, _ := jsonscan.Int(jsonscan.Get(d, "chunk_count"))
-	if index+1 >= count {
-		delete(r, nonce)
-	}
-	return at, true
-}
-
-// withNonce replaces an object's nonce; "" removes it.
-func withNonce(obj []byte, nonce string) []byte {
-	if nonce == "" {
-		return jsonscan.Merge(nil, []byte("{}"), obj, func(key []byte) bool { return string(key) == "nonce" })
-	}
-	n, _ := json.Marshal(nonce) // a string always marshals
-	return jsonscan.Merge(nil, obj, append(append([]byte(`{"nonce":`), n...), '}'), nil)
-}
-
 // memberRequest is a parsed Request Guild Members.
 type memberRequest struct {
 	guild     discord.Snowflake
@@ -70,6 +27,11 @@ type memberRequest struct {
 	limit     int64
 	presences bool
 	nonce     string
+
+	// ofPresent means that the present cache answers the request, even while the client catches up.
+	ofPresent bool
+	// isWithinLimit marks a request for all members that Discord would allow if nobody else had asked.
+	isWithinLimit bool
 }
 
 // parseMemberRequest reads the d of an op 8.
@@ -139,59 +101,59 @@ func (c *conn) requestMembers(d []byte) {
 		return // Discord wouldn't answer such a request either
 	}
 	r.presences = r.presences && s.intents.Has(discord.IntentGuildPresences)
-	frozen, layout := c.frozenCache(s.client.Bot)
-	if frozen == nil {
-		return
-	}
 	var hearsOfMembers, inGuild bool
 	c.viewBot(s, func(b *fsm.Bot) {
 		hearsOfMembers = b.HearsOfMembers(r.guild)
 		_, inGuild = b.Cache().Home(r.guild)
 	})
+	if stream := c.stream.Load(); stream != nil && inGuild {
+		r.ofPresent = stream.HasGuildCreateAhead(r.guild)
+	}
+	frozen := c.cacheFor(&r)
+	if frozen == nil {
+		return
+	}
 	cacheHasAnswer := hearsOfMembers && canAnswer(frozen, &r)
 	// A client that catches up may ask about a guild that the bot has left since. Discord wouldn't answer that.
 	onlyCacheCanAnswer := !inGuild && catchesUp(s.client)
 	if cacheHasAnswer || onlyCacheCanAnswer {
 		found, missing := findMembers(frozen, &r)
-		c.answers = append(c.answers, &memberAnswer{
-			memberRequest: r, found: found, missing: missing,
-			chunks: max(1, (len(found)+chunkSize-1)/chunkSize),
-		})
+		c.answerMembers(r, found, missing)
 		return
 	}
-	if c.asked == nil {
-		c.asked = make(askedMembers)
+	if r.wantsAll() && inGuild {
+		r.isWithinLimit = c.asked.takeTurn(r.guild)
 	}
-	for nonce := range c.asked {
-		if len(c.asked) < maxAsked {
-			break
-		}
-		delete(c.asked, nonce)
-	}
-	nonce := fsm.ClientNonce + strconv.FormatUint(rand.Uint64(), 36)
-	c.asked[nonce] = r.nonce
-	bot := s.client.Bot
-	c.enqueue(func(ctx context.Context) {
-		c.sendOnShard(ctx, bot, discord.ShardOf(r.guild, layout), discord.OpRequestGuildMembers, r.payload(nonce))
+	c.forwardMemberRequest(r)
+}
+
+// answerMembers queues an answer from the cache.
+func (c *conn) answerMembers(r memberRequest, found, missing []discord.Snowflake) {
+	c.answers = append(c.answers, &memberAnswer{
+		memberRequest: r, found: found, missing: missing,
+		chunks: max(1, (len(found)+chunkSize-1)/chunkSize),
 	})
 }
 
-// frozenCache returns a snapshot of a bot's cache, or nil if there is no such bot, and the bot's number of shards. A
-// client that is still catching up gets the cache as it was at the last event that the client was sent.
-func (c *conn) frozenCache(bot string) (frozen *cache.Cache, layout int) {
-	c.viewState(bot, func(_ *fsm.State, b *fsm.Bot) {
-		frozen = b.Cache().Freeze()
-		layout = int(b.Layout)
-	})
-	if stream := c.stream.Load(); stream != nil {
+// cacheFor returns a snapshot of the bot's cache, or nil if the bot is gone. Unless the request is ofPresent, a client
+// that is still catching up gets the cache as it was at the last event that the client was sent.
+func (c *conn) cacheFor(r *memberRequest) (frozen *cache.Cache) {
+	c.viewState(c.sess.client.Bot, func(_ *fsm.State, b *fsm.Bot) { frozen = b.Cache().Freeze() })
+	if stream := c.stream.Load(); stream != nil && !r.ofPresent {
 		frozen = cmp.Or(stream.Guilds(), frozen)
 	}
-	return frozen, layout
+	return frozen
+}
+
+// hasPresencesFor reports whether a cache keeps presences, or the request needs none.
+func hasPresencesFor(ca *cache.Cache, r *memberRequest) bool {
+	_, kept := ca.Count(cache.Presences)
+	return kept || !r.presences
 }
 
 // canAnswer reports whether a cache can fully answer a request, provided that the bot gets all member events.
 func canAnswer(ca *cache.Cache, r *memberRequest) bool {
-	if _, kept := ca.Count(cache.Presences); r.presences && !kept {
+	if !hasPresencesFor(ca, r) {
 		return false
 	}
 	if unavailable, in := ca.Home(r.guild); unavailable || !in {
@@ -218,6 +180,18 @@ type memberAnswer struct {
 	sent, chunks   int
 }
 
+// takePart takes the members of the next chunk out of found. Later members move up for those who have left meanwhile,
+// because discord.js takes a chunk that isn't full for the last one.
+func (a *memberAnswer) takePart(ca *cache.Cache) (part []discord.Snowflake) {
+	for len(a.found) > 0 && len(part) < chunkSize {
+		if _, isMember := ca.Member(a.guild, a.found[0]); isMember {
+			part = append(part, a.found[0])
+		}
+		a.found = a.found[1:]
+	}
+	return part
+}
+
 // sendMembers sends the next pending chunk, if any, and reports whether there are more. Between two chunks
 // events go out and heartbeats are answered.
 //
@@ -229,13 +203,12 @@ func (c *conn) sendMembers() (more bool) {
 	a := c.answers[0]
 	// Read the current cache for each chunk. Then a member whose removal was already sent doesn't come back, and a slow
 	// client keeps no old snapshot in memory.
-	frozen, _ := c.frozenCache(c.sess.client.Bot)
+	frozen := c.cacheFor(&a.memberRequest)
 	if frozen == nil {
 		c.answers = nil // without the bot the session ends
 		return false
 	}
-	part := a.found[min(len(a.found), a.sent*chunkSize):min(len(a.found), (a.sent+1)*chunkSize)]
-	d := a.chunk(frozen, part, a.missing, a.sent, a.chunks)
+	d := a.chunk(frozen, a.takePart(frozen), a.missing, a.sent, a.chunks)
 	if catchesUp(c.sess.client) {
 		// Here the chunk gets a number of its own: discord.js lets an event whose number isn't higher overtake others.
 		c.sess.lastS++

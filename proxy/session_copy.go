@@ -64,6 +64,7 @@ func (c *conn) openCopy(ctx context.Context, sess *session, b *burst) *ending {
 	c.viewBot(sess, func(bot *fsm.Bot) {
 		sess.userShard = bot.Teller()
 		b.application = bot.Application
+		b.newest = bot.Cache().Freeze()
 		sess.self = bot.Cache().SelfID()
 	})
 	id := protocol.Identify{Shard: sess.shard, Shards: sess.shards, Intents: sess.intents, Passes: sess.passes}
@@ -120,10 +121,13 @@ func (s *copySession) sendItem(c *conn, it protocol.Item) {
 		}
 		return
 	}
+	if it.Type == discord.EventGuildCreate { // a session of the client's own would be new, and so would its limit
+		delete(c.asked.listedAt, it.Guild)
+	}
 	d, _ := s.content(it.Entry)
 	if protocol.ForRequester(it.Type) {
 		var mine bool
-		d, mine = c.asked.answer(it.Type, d)
+		d, mine = c.takeMemberAnswer(it.Type, d)
 		if !mine {
 			return
 		}

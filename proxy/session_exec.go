@@ -51,7 +51,7 @@ func (s *execSession) send(c *conn) <-chan struct{} {
 		if !protocol.ForRequester(e.Type) {
 			continue
 		}
-		if d, mine := c.asked.answer(e.Type, e.Raw); mine {
+		if d, mine := c.takeMemberAnswer(e.Type, e.Raw); mine {
 			s.lastS++
 			c.dispatch(e.Type, s.lastS, &body{d: d})
 		}

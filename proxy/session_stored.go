@@ -157,7 +157,7 @@ func (s *storedSession) sendEvent(c *conn, it *item) {
 	b := body{d: it.Raw, shared: &it.deflation}
 	switch {
 	case protocol.ForRequester(it.Type):
-		d, mine := c.asked.answer(it.Type, it.Raw)
+		d, mine := c.takeMemberAnswer(it.Type, it.Raw)
 		if !mine {
 			return
 		}

@@ -53,6 +53,12 @@ WANTED: dict[str, tuple[str, ...]] = {
     _RERUN: ("Client.wait_for", "ui.View.wait", f"{_STATE}.store_view"),
     "a deploy ends open conversations": NEEDED_TO_PAUSE,
     _UNCOUNTED: ("ui.View.on_error", "ui.Modal.on_error"),
+    "a list of members may be out of date after a new session": (
+        f"_get_create_guild in {_STATE}.parse_guild_create",
+        f"_chunk_guilds in {_STATE}.__init__",
+        f"{_STATE}.chunk_guild",
+        "Guild._remove_member",
+    ),
     _SLOW: (
         "Client.before_identify_hook",
         f"_ready_state in {_STATE}.parse_ready",
