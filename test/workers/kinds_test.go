@@ -28,6 +28,8 @@ type kind struct {
 	reruns bool
 	// onTrial has botnode run the bot as a release that has just been deployed.
 	onTrial bool
+	// program is the bot that underBoth runs in place of "starts".
+	program string
 }
 
 var (

@@ -3,6 +3,7 @@
 package workers
 
 import (
+	"cmp"
 	"regexp"
 	"sync"
 	"testing"
@@ -32,7 +33,7 @@ func underBoth(t *testing.T, k kind, how string, play func(*botRun)) {
 		t.Parallel()
 		in := func(lib library) subtest {
 			return subtest{lib.name, func(t *testing.T) {
-				command := withProgram(lib.command(t), "starts")
+				command := withProgram(lib.command(t), cmp.Or(k.program, "starts"))
 				together(t,
 					subtest{"plain", func(t *testing.T) { play(newBotRun(t, k, command, how, false)) }},
 					subtest{"botnode", func(t *testing.T) { play(newBotRun(t, k, command, how, true)) }},
