@@ -43,6 +43,7 @@ var checks = []check{
 	{"resume", (*checker).resumeDropped, "events may be lost or repeated when a node dies"},
 	{"takeover", (*checker).resumeConnected, "events may be lost when a shard moves, or its node is cut off"},
 	{"two_sessions", (*checker).compareSessions, "resharding and changes of intents may lose or repeat events"},
+	{"event_order", (*checker).compareOrder, "a bot's cache may lack the bot's own changes"},
 	{"nonce_event", (*checker).echoNonce, "a handler that runs again minutes after a crash may repeat a message"},
 	{"nonce", (*checker).repeatNonce, "a failover may repeat messages"},
 	{"voice_rejoin", (*checker).rejoinVoice, "a music bot may not play after a restart, or stay in its channel"},
