@@ -6,7 +6,7 @@ func interruptionGuards() []guard {
 		{
 			name: "interruptions/allowance", protects: "An event begins only if the cluster knows that it may.",
 			file: "worker/protocol/waits.go",
-			cut:  "!c.isAllowed(v, e.Pos, again || c.pace.isReplaying())",
+			cut:  "!d.isAllowed(v, e.Pos, again || d.pace.isReplaying())",
 			with: "false",
 			pkg:  "test/model", test: "TestListenersRunOnce/workers",
 		},
@@ -41,7 +41,7 @@ func interruptionGuards() []guard {
 		{
 			name: "interruptions/doubt", protects: "An event that may have begun counts as begun when its copy stops.",
 			file: "worker/protocol/workerstop.go",
-			cut:  "c.countDoubtfulAsBegun()",
+			cut:  "l.copy.delivery.countDoubtfulAsBegun()",
 			with: "",
 			pkg:  "test/model", test: "TestListenersRunOnce/workers",
 		},

@@ -76,7 +76,7 @@ func uptimeGuards() []guard {
 		{
 			name: "uptime/voice-ghost", protects: "A new process can join the voice channel of the old one.",
 			file: "worker/protocol/voiceghost.go",
-			cut:  "if !c.supervisor.isInVoice(b, guild) {",
+			cut:  "if !j.supervisor.isInVoice(b, guild) {",
 			with: "if true {",
 			test: "TestGhostLeavesBeforeTheNewCopyJoins",
 		},

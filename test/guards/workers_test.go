@@ -121,8 +121,8 @@ func workerGuards() []guard {
 		{
 			name: "workers/loading", protects: "No event begins before the program has loaded.",
 			file: "worker/protocol/waits.go",
-			cut:  "case c.isLoading():\n\t\treturn waitForLoading\n\tcase !c.isDue",
-			with: "case !c.isDue",
+			cut:  "case d.copy.life.isLoading():\n\t\treturn waitForLoading\n\tcase !d.isDue",
+			with: "case !d.isDue",
 			test: "TestStandbyLoadsWhenItTakesOver",
 		},
 		{
@@ -211,15 +211,15 @@ func workerGuards() []guard {
 		{
 			name: "workers/started", protects: "A program replaces a living one only when it has started.",
 			file: "worker/protocol/startup.go",
-			cut:  "!c.connections.anyIsLoading()",
+			cut:  "!l.connections.anyIsLoading()",
 			with: "true",
 			pkg:  "proxy", test: "TestDeployWaitsForTheProgramsStart",
 		},
 		{
 			name: "workers/held", protects: "A new copy doesn't run what the old one is running.",
 			file: "worker/protocol/delivery.go",
-			cut:  "if !v.owns(e.Pos) || c.mayHaveUnseenDeferral(v, entry) {",
-			with: "if !v.me.Serves() || c.mayHaveUnseenDeferral(v, entry) {",
+			cut:  "if !v.owns(e.Pos) || d.copy.interactions.mayHaveUnseenDeferral(v, entry) {",
+			with: "if !v.me.Serves() || d.copy.interactions.mayHaveUnseenDeferral(v, entry) {",
 			pkg:  "test/model", test: "TestScenarios/workers",
 		},
 		{
@@ -232,14 +232,14 @@ func workerGuards() []guard {
 		{
 			name: "workers/last-ack", protects: "What a stopped copy has finished doesn't run again.",
 			file: "worker/protocol/workerstop.go",
-			cut:  "s.call = h.propose(c.ack())",
+			cut:  "s.call = h.propose(l.copy.ack())",
 			with: "s.call = nil",
 			pkg:  "test/model", test: "TestScenarios/workers",
 		},
 		{
 			name: "workers/exclusive", protects: "A copy is gone only when its processes have ended.",
 			file: "worker/protocol/workerstop.go",
-			cut:  "return !c.processes.haveEnded()",
+			cut:  "return !l.processes.haveEnded()",
 			with: "return false",
 			pkg:  "test/model", test: "TestScenarios/workers",
 		},
@@ -271,19 +271,19 @@ func conversationGuards() []guard {
 		{
 			name: "conversations/click", protects: "A click runs in the copy that wrote its message.",
 			file: "worker/protocol/delegation.go",
-			cut:  "other.menus.lastWrite(in) > runner.menus.lastWrite(in)",
-			with: "other.menus.lastWrite(in) < runner.menus.lastWrite(in)",
+			cut:  "other.interactions.menus.lastWrite(in) > runner.interactions.menus.lastWrite(in)",
+			with: "other.interactions.menus.lastWrite(in) < runner.interactions.menus.lastWrite(in)",
 		},
 		{
 			name: "conversations/voice", protects: "A guild stays with the copy that has joined its voice channel.",
 			file: "worker/protocol/delegation.go",
-			cut:  "if other.keepsGuildForVoice(e.Guild) {",
+			cut:  "if other.voice.keepsGuildForVoice(e.Guild) {",
 			with: "if false {",
 		},
 		{
 			name: "conversations/delegated", protects: "What a delegate runs doesn't run again when its owner stops.",
 			file: "worker/protocol/worker.go",
-			cut:  "c.leavesToDelegate(e)",
+			cut:  "c.lingering.leavesToDelegate(e)",
 			with: "false",
 		},
 		{

@@ -60,93 +60,93 @@ func (a *allowance) nextWindow(now Time) uint64 {
 }
 
 // isAllowed reports whether the event at a position may begin as far as the allowance of its owner goes, and else asks
-// for that allowance. The owner is c, or the copy that has delegated the event to c.
-func (c *WorkerCopy) isAllowed(v *view, pos uint64, isBacklog bool) bool {
-	i := slices.IndexFunc(c.host.workers, func(other *WorkerCopy) bool { return other.ID == v.consumer.Owner(pos) })
+// for that allowance. The owner is this copy, or the one that has delegated the event to it.
+func (d *delivery) isAllowed(v *view, pos uint64, isBacklog bool) bool {
+	i := slices.IndexFunc(d.host.workers, func(other *WorkerCopy) bool { return other.ID == v.consumer.Owner(pos) })
 	if i < 0 {
 		return false
 	}
-	owner := c.host.workers[i]
-	if !owner.needsAllowance(v.state) {
+	owner := d.host.workers[i]
+	if !owner.delivery.needsAllowance(v.state) {
 		return true
 	}
-	a := &owner.allowance
+	a := &owner.delivery.allowance
 	record, _ := v.consumer.Copy(owner.ID)
 	if a.covers(record.Allowance, pos) {
 		a.lastBegun = max(a.lastBegun, pos)
 		return true
 	}
-	if a.call == nil && (!isBacklog || !c.awaitsBeginning(a)) {
+	if a.call == nil && (!isBacklog || !d.awaitsBeginning(a)) {
 		window := uint64(PageSize)
 		if isBacklog {
-			window = a.nextWindow(c.now())
+			window = a.nextWindow(d.now())
 		}
-		owner.proposeAllowance(max(pos+window-1, a.lastBegun))
+		owner.delivery.proposeAllowance(max(pos+window-1, a.lastBegun))
 	}
 	return false
 }
 
-// awaitsBeginning reports whether the last event that c was sent under an allowance still waits inside the program. A
+// awaitsBeginning reports whether the last event that was sent under an allowance still waits inside the program. A
 // node can send a backlog much faster than a busy program begins it.
-func (c *WorkerCopy) awaitsBeginning(a *allowance) bool {
-	e := c.events.at(a.lastBegun)
-	if e == nil || !e.isRunning() || e.rerun.mayHaveBegun() || c.host.due(a.committedAt+longestUnconfirmed) {
+func (d *delivery) awaitsBeginning(a *allowance) bool {
+	e := d.events.at(a.lastBegun)
+	if e == nil || !e.isRunning() || e.rerun.mayHaveBegun() || d.host.due(a.committedAt+longestUnconfirmed) {
 		return false
 	}
-	c.allowance.awaitedBeginning = e.Pos
+	d.allowance.awaitedBeginning = e.Pos
 	return true
 }
 
-func (c *WorkerCopy) needsAllowance(state *fsm.State) bool {
-	return c.runsEventsOnce() && state.Allows(fsm.KindAllow)
+func (d *delivery) needsAllowance(state *fsm.State) bool {
+	return d.copy.runsEventsOnce() && state.Allows(fsm.KindAllow)
 }
 
-func (c *WorkerCopy) proposeAllowance(upTo uint64) {
-	a := &c.allowance
-	a.proposed = fsm.Allowance{Seq: a.proposed.Seq + 1, UpTo: upTo, IsLast: !c.isServing()}
-	a.call = c.host.propose(&fsm.Allow{ConsumerRef: c.Ref, ID: c.ID, Allowance: a.proposed})
+func (d *delivery) proposeAllowance(upTo uint64) {
+	a := &d.allowance
+	a.proposed = fsm.Allowance{Seq: a.proposed.Seq + 1, UpTo: upTo, IsLast: !d.isServing()}
+	a.call = d.host.propose(&fsm.Allow{ConsumerRef: d.Ref, ID: d.ID, Allowance: a.proposed})
 }
 
 // closeAllowance is called when the copy begins to stop. Its last report may take long, and if the node were lost
 // meanwhile, the events that have come since would count as begun.
-func (c *WorkerCopy) closeAllowance() {
-	if c.allowance.proposed.UpTo > 0 && c.shutdown.cause != causeRemoved {
-		c.proposeAllowance(c.allowance.lastBegun)
+func (d *delivery) closeAllowance() {
+	if d.allowance.proposed.UpTo > 0 && d.shutdown.cause != causeRemoved {
+		d.proposeAllowance(d.allowance.lastBegun)
 	}
 }
 
 // followAllow notices when the last fsm.Allow has committed, and repeats it if it has failed.
-func (c *WorkerCopy) followAllow(v *view) {
-	a := &c.allowance
+func (d *delivery) followAllow(v *view) {
+	a := &d.allowance
 	if a.call == nil {
 		return
 	}
 	if v.me.Allowance.Seq != a.proposed.Seq {
-		c.host.committed(a.call)
+		d.host.committed(a.call)
 		return
 	}
 	a.call = nil
-	a.committedAt = c.now()
+	a.committedAt = d.now()
 	a.unusedSince = 0
 }
 
 // lowerUnusedAllowance is called when the copy has taken all events that it can take for now.
-func (c *WorkerCopy) lowerUnusedAllowance(v *view) {
-	a := &c.allowance
+func (d *delivery) lowerUnusedAllowance(v *view) {
+	a := &d.allowance
 	if a.call != nil {
 		return
 	}
 	upTo := v.me.Allowance.UpTo
-	if upTo > 0 && !c.runsEventsOnce() { // the program has asked for an event's key meanwhile
-		c.proposeAllowance(0)
+	if upTo > 0 && !d.copy.runsEventsOnce() { // the program has asked for an event's key meanwhile
+		d.proposeAllowance(0)
 		return
 	}
-	if upTo <= max(c.cursor.read, a.lastBegun) {
+	if upTo <= max(d.cursor.read, a.lastBegun) {
 		a.unusedSince = 0
 		return
 	}
-	a.unusedSince = cmp.Or(a.unusedSince, c.now())
-	if c.host.due(a.unusedSince + longestUnused) {
-		c.proposeAllowance(a.lastBegun)
+	a.unusedSince = cmp.Or(a.unusedSince, d.now())
+	if d.host.due(a.unusedSince + longestUnused) {
+		d.proposeAllowance(a.lastBegun)
 	}
 }

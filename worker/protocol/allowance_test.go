@@ -33,7 +33,7 @@ func TestEventsInTimeCostOneAllow(t *testing.T) {
 		p.say()
 		p.pass(100 * time.Millisecond)
 	}
-	if allows := p.copy.allowance.proposed.Seq; len(p.began) != 50 || allows != 1 {
+	if allows := p.copy.delivery.allowance.proposed.Seq; len(p.began) != 50 || allows != 1 {
 		t.Errorf("%d events have begun, with %d proposals", len(p.began), allows)
 	}
 }
@@ -59,7 +59,7 @@ func TestAllowanceFollowsABacklog(t *testing.T) {
 			}
 			p.pass(time.Millisecond)
 		}
-		if cost := int(p.copy.allowance.proposed.Seq); len(p.began) != c.events || cost > c.mostCost {
+		if cost := int(p.copy.delivery.allowance.proposed.Seq); len(p.began) != c.events || cost > c.mostCost {
 			t.Errorf("%s: %d events have begun, with %d proposals", name, len(p.began), cost)
 		}
 	}

@@ -10,74 +10,84 @@ import (
 // one first answer for each interaction. From what is recorded here, deferrals.go decides whether the node has to defer
 // the interaction, that is, tell Discord that the answer will come later.
 
-// beginInteraction records that the copy runs an event, if that event is an interaction.
-func (c *WorkerCopy) beginInteraction(v *view, e *Event) {
-	in := c.interaction(e.Entry)
+// interactionRuns follows the interactions that a copy runs: which are too old, which users wait for an answer, and
+// which menus the copy has written.
+type interactionRuns struct {
+	component
+	awaited awaitedAnswers
+	menus   menus
+}
+
+// begin records that the copy runs an event, if that event is an interaction.
+func (r *interactionRuns) begin(v *view, e *Event) {
+	in := r.interaction(e.Entry)
 	if in == nil {
 		return
 	}
 	e.interaction = in
-	in.runner = c
-	in.expectsAnswer = true
-	in.again = e.Again
-	in.answers = 0
-	in.runBeganAt = c.now()
-	in.runEndedAt = 0
-	in.runWaitsForUser = false
-	in.runHasThrown = false
-	in.mayHaveReachedDiscord = in.mayHaveReachedDiscord || e.answered
+	in.run = interactionRun{stage: listenersRun, copy: r.copy, beganAt: r.now(), again: e.Again}
+	if e.answered {
+		in.answer.raise(answerSent)
+	}
 	if v.state.Rules >= fsm.RulesInterruptions && in.Kind != origin.Autocomplete {
-		c.awaited.add(in)
-		c.watchForDeadMenu(v, in)
-		c.canary.noteInteraction(e)
+		r.awaited.add(in)
+		r.watchForDeadMenu(v, in)
+		r.copy.canary.noteInteraction(e)
 	}
 	if isClickOrForm := in.Source != 0 || in.Kind == origin.Modal; isClickOrForm {
-		c.NoteMenuUse()
+		r.copy.NoteMenuUse()
 	}
-	if c.menus.lastWrite(in) > 0 {
-		c.menus.noteUse(c.now())
+	if r.menus.lastWrite(in) > 0 {
+		r.menus.noteUse(r.now())
 	}
 }
 
-// endInteraction records that the listeners of an interaction have ended, and decides whether an answer may still come.
+// end records that the listeners of an interaction have ended, and decides whether an answer may still come.
 // If an answer may come, the node defers the interaction shortly before Discord's deadline. Otherwise the node doesn't
 // defer it, so that the user sees the interaction fail.
-func (c *WorkerCopy) endInteraction(e *Event) {
+func (r *interactionRuns) end(e *Event) {
 	in := e.interaction
-	if in == nil || in.runner != c {
+	if in == nil || in.run.copy != r.copy {
 		return
 	}
-	in.runEndedAt = c.now()
+	in.run.endedAt = r.now()
 	// A command's listener may have left the work to a promise that it doesn't await. A click or a form is answered
 	// later only by another listener that waits for it, and a listener waits only for the menus of its own copy.
-	mayBeAnsweredLater := in.Kind == origin.Command || c.hasListenerWaitingFor(in)
+	mayBeAnsweredLater := in.Kind == origin.Command || r.hasListenerWaitingFor(in)
 	// Two things make an event final, which means that it must not run again: its listener has thrown, or it waits for
 	// a user. A wait for a user usually has the next stage, runFinalAndReported, so this stage is taken for a throw.
-	in.runHasThrown = e.rerun.stage == runFinal
-	in.expectsAnswer = mayBeAnsweredLater && !in.runHasThrown
-	if in.runHasThrown && !in.deferred { // Discord tells the user of the failure
-		in.mayBeDeadMenu = false
+	hasThrown := e.rerun.stage == runFinal
+	switch {
+	case hasThrown:
+		in.run.stage = endedWithError
+	case mayBeAnsweredLater:
+		in.run.stage = endedAndMayAnswer
+	default:
+		in.run.stage = endedForGood
+	}
+	if hasThrown && !in.deferred { // Discord tells the user of the failure
+		in.run.mayBeDeadMenu = false
 	}
 }
 
 // hasListenerWaitingFor reports whether the copy wrote the menu of a click or a form, and runs an event that may be
 // waiting for a user.
-func (c *WorkerCopy) hasListenerWaitingFor(in *Interaction) bool {
+func (r *interactionRuns) hasListenerWaitingFor(in *Interaction) bool {
 	// lastWrite is 0 if the copy hasn't written the menu. An event that waits for a user is marked as final.
-	return c.menus.lastWrite(in) > 0 && c.events.anyRunning((*Event).isFinal)
+	return r.menus.lastWrite(in) > 0 && r.events.anyRunning((*Event).isFinal)
 }
 
 // isEarlyClick reports whether an event is a click that has to wait, because its collector (the program's listener for
 // clicks on that message) may not exist yet. When the node has deferred an interaction, users see the program's answer
 // a moment before the program gets Discord's response and starts the collector. Later events wait behind such a click.
-func (c *WorkerCopy) isEarlyClick(e *Event) bool {
-	click := c.interaction(e.Entry)
-	if click == nil || !c.addons.reportEvents() {
+func (r *interactionRuns) isEarlyClick(e *Event) bool {
+	click := r.interaction(e.Entry)
+	if click == nil || !r.addons.reportEvents() {
 		return false
 	}
-	return c.events.anyRunning(func(running *Event) bool {
+	return r.events.anyRunning(func(running *Event) bool {
 		// A final event already waits for a user, or has failed, so no collector is still to come from it.
-		return !running.isFinal() && running.interaction != nil && c.host.clickWaitsFor(running.interaction, click)
+		return !running.isFinal() && running.interaction != nil && r.host.clickWaitsFor(running.interaction, click)
 	})
 }
 
@@ -87,7 +97,7 @@ func (c *WorkerCopy) isEarlyClick(e *Event) bool {
 func (h *Host) clickWaitsFor(parent, click *Interaction) bool {
 	madeTheMessage := click.Parent == parent.ID
 	// A message that was updated still names the interaction that made it, not the one that updated it.
-	updatedTheMessage := click.Source != 0 && click.Source == parent.Source && parent.answerUpdatesMessage
+	updatedTheMessage := click.Source != 0 && click.Source == parent.Source && parent.answer.sentType == deferral.Update
 	wroteTheMessage := madeTheMessage || updatedTheMessage
 	if !parent.deferred || !wroteTheMessage {
 		return false
@@ -118,13 +128,13 @@ type Answer struct {
 // BeginAnswer records that a first answer is on its way. kind is the answer's type, and private means that only its
 // user will see it. The caller calls EndAnswer when it knows the outcome.
 func (h *Host) BeginAnswer(state *fsm.State, in *Interaction, kind int, private bool) Answer {
+	reached := in.answer.mayHaveReachedDiscord()
 	a := Answer{
-		Only: in.answers == 0, Repeated: in.again || in.mayHaveReachedDiscord, Reached: in.mayHaveReachedDiscord,
-		runner: in.runner, kind: kind,
+		Only: in.run.answers == 0, Repeated: in.run.again || reached, Reached: reached, runner: in.run.copy, kind: kind,
 	}
-	in.answers++
-	in.mayHaveReachedDiscord = true
-	in.answerUpdatesMessage = kind == deferral.Update
+	in.run.answers++
+	in.answer.raise(answerSent)
+	in.answer.sentType = kind
 	for _, c := range h.workers {
 		if e := c.events.at(in.Pos); e != nil && c.Ref.Bot == in.Bot {
 			e.answered = true
@@ -152,12 +162,12 @@ func (h *Host) EndAnswer(in *Interaction, a Answer, taken bool) {
 	if a.lesson != 0 && (taken || a.kind == deferral.Modal) {
 		h.propose(&fsm.AddHistory{Bot: in.Bot, Command: in.Command, History: a.lesson})
 	}
-	in.answered = in.answered || taken
 	if taken {
-		in.firstAnswer = a.kind
+		in.answer.raise(answerAccepted)
+		in.answer.acceptedType = a.kind
 	}
-	if !taken && in.runner == a.runner {
-		in.answers--
+	if !taken && in.run.copy == a.runner {
+		in.run.answers--
 	}
 	if list := h.interactionsOf(in.Bot); list != nil {
 		list.startWatching(in) // if the answer became a follow-up, the deferral's message has to be deleted

@@ -85,6 +85,7 @@ func (s *schedule) due(spec string, wall int64) int64 {
 
 // autoRestart is what a copy knows for the restarts that settings cause.
 type autoRestart struct {
+	component
 	memory memory
 	// limit and inARow are worker_max_memory and the result of restartsInARow at the last step.
 	limit, inARow uint64
@@ -113,100 +114,98 @@ func (c *WorkerCopy) StartMemory() uint64 {
 }
 
 // hasTooMuchMemory reports whether the copy has to end to free its memory. A child is measured with its parent.
-func (c *WorkerCopy) hasTooMuchMemory() bool {
-	a := &cmp.Or(c.family.parent, c).autoRestart
-	return a.memory.latest > a.memory.threshold(a.limit, a.inARow)
+func (a *autoRestart) hasTooMuchMemory() bool {
+	measured := &cmp.Or(a.copy.family.parent, a.copy).autoRestart
+	return measured.memory.latest > measured.memory.threshold(measured.limit, measured.inARow)
 }
 
 // memoryCannotWait reports whether the copy has so much memory that no restart should wait for a quiet moment.
-func (c *WorkerCopy) memoryCannotWait() bool {
-	a := &c.autoRestart
+func (a *autoRestart) memoryCannotWait() bool {
 	return a.memory.latest > plusAQuarter(a.memory.threshold(a.limit, a.inARow))
 }
 
-// checkAutoRestart asks for a restart if a setting calls for one.
-func (c *WorkerCopy) checkAutoRestart(v *view) {
-	a := &c.autoRestart
+// check asks for a restart if a setting calls for one.
+func (a *autoRestart) check(v *view) {
 	config := &v.bot.Config
 	a.limit = uint64(max(config.WorkerMaxMemory, 0))
-	if v.bot.LastAutoRestart().Copy != c.ID { // the copy's own restart counts only for its successor
-		a.inARow = c.restartsInARow(v)
+	if v.bot.LastAutoRestart().Copy != a.ID { // the copy's own restart counts only for its successor
+		a.inARow = a.restartsInARow(v)
 	}
-	c.announceAutoRestart(v)
-	if c.status.state != fsm.CopyActive || c.isChild() {
+	a.announce(v)
+	if a.status.state != fsm.CopyActive || a.copy.isChild() {
 		return
 	}
-	if c.IsBlocked() && c.hasFallback(v) { // a restart would keep the probe from rolling the release back
+	// A restart would keep the probe from rolling the release back.
+	if a.copy.IsBlocked() && a.copy.life.hasFallback(v) {
 		return
 	}
-	scheduled := a.schedule.due(config.WorkerRestartAt, c.host.at.Wall)
-	if a.call.pending() || c.now() < a.askAt {
+	scheduled := a.schedule.due(config.WorkerRestartAt, a.host.at.Wall)
+	if a.call.pending() || a.now() < a.askAt {
 		return
 	}
 	if scheduled != 0 {
 		why := fmt.Sprintf("%s is %q", link.KeyRestartAt, config.WorkerRestartAt)
-		c.askForRestart(v, fsm.WorkerConsumer, fsm.AutoRestart{Scheduled: scheduled, Why: why}, fsm.DefaultWait)
+		a.askForRestart(v, fsm.WorkerConsumer, fsm.AutoRestart{Scheduled: scheduled, Why: why}, fsm.DefaultWait)
 	}
-	if c.hasTooMuchMemory() && c.now() >= a.askForMemoryAt && !a.call.pending() {
+	if a.hasTooMuchMemory() && a.now() >= a.askForMemoryAt && !a.call.pending() {
 		// With an overlap, DefaultWait would leave the users to a lingering that this copy is denied.
-		wait := fsm.WaitLimit(c.settings.QuietTimeoutMS)
-		c.askForRestart(v, c.Ref.Consumer, fsm.AutoRestart{Why: c.describeMemory(config.WorkerMaxMemory)}, wait)
+		wait := fsm.WaitLimit(a.settings.QuietTimeoutMS)
+		a.askForRestart(v, a.Ref.Consumer, fsm.AutoRestart{Why: a.describeMemory(config.WorkerMaxMemory)}, wait)
 	}
 }
 
 // restartsInARow returns fsm.AutoRestart.InARow for the copy's release and the present limit.
-func (c *WorkerCopy) restartsInARow(v *view) uint64 {
+func (a *autoRestart) restartsInARow(v *view) uint64 {
 	last := v.bot.LastAutoRestart()
-	return last.InARowWith(c.Release, v.bot.Config.WorkerMaxMemory)
+	return last.InARowWith(a.copy.Release, v.bot.Config.WorkerMaxMemory)
 }
 
-func (c *WorkerCopy) describeMemory(limit int64) string {
+func (a *autoRestart) describeMemory(limit int64) string {
 	subject := "the bot"
-	if !c.Shards.IsZero() {
-		subject = "part " + c.Shards.String()
+	if !a.copy.Shards.IsZero() {
+		subject = "part " + a.copy.Shards.String()
 	}
 	return fmt.Sprintf("%s used %s of memory, and %s is %s",
-		subject, link.MemoryText(c.autoRestart.memory.latest), link.KeyMaxMemory, link.MaxMemoryText(limit))
+		subject, link.MemoryText(a.memory.latest), link.KeyMaxMemory, link.MaxMemoryText(limit))
 }
 
 // askForRestart proposes the restart of a consumer, unless the state would refuse it. A proposal that fails isn't
 // repeated as it is, because its cause may have passed.
-func (c *WorkerCopy) askForRestart(v *view, consumer string, cause fsm.AutoRestart, wait fsm.WaitLimit) {
-	cause.Copy = c.ID
-	cause.At = c.host.at.Wall
-	cause.Release = c.Release
-	if !c.IsBlocked() {
-		cause.ServedMS = (c.trial.servedBefore + c.now() - c.status.tookOverAt).Milliseconds()
+func (a *autoRestart) askForRestart(v *view, consumer string, cause fsm.AutoRestart, wait fsm.WaitLimit) {
+	cause.Copy = a.ID
+	cause.At = a.host.at.Wall
+	cause.Release = a.copy.Release
+	if !a.copy.IsBlocked() {
+		cause.ServedMS = (a.copy.trial.servedBefore + a.now() - a.status.tookOverAt).Milliseconds()
 	}
 	cause.MaxMemory = v.bot.Config.WorkerMaxMemory
 	switch {
 	case cause.Scheduled != 0:
-		cause.InARow = c.restartsInARow(v)
-	case !c.status.hasServedFor(shortLife, c.now()):
-		cause.InARow = c.restartsInARow(v) + 1
+		cause.InARow = a.restartsInARow(v)
+	case !a.status.hasServedFor(shortLife, a.now()):
+		cause.InARow = a.restartsInARow(v) + 1
 	}
-	ref := fsm.ConsumerRef{Bot: c.Ref.Bot, Consumer: consumer}
+	ref := fsm.ConsumerRef{Bot: a.Ref.Bot, Consumer: consumer}
 	cmd := &fsm.RestartBySetting{
 		AutoRestart: cause,
 		Restart:     fsm.RestartConsumer{ConsumerRef: ref, Version: consumerOf(v.state, ref).Version + 1, Wait: wait},
 	}
 	if v.bot.MayRestartBySetting(cmd) {
-		c.autoRestart.call = c.host.propose(cmd)
-		c.autoRestart.askAt = c.now() + askAgainAfter
+		a.call = a.host.propose(cmd)
+		a.askAt = a.now() + askAgainAfter
 	}
 }
 
-// announceAutoRestart tells the owner of a restart that this copy has asked for, once the state has it.
-func (c *WorkerCopy) announceAutoRestart(v *view) {
-	a := &c.autoRestart
+// announce tells the owner of a restart that this copy has asked for, once the state has it.
+func (a *autoRestart) announce(v *view) {
 	// The state comes first, since the answer to the proposal may have been lost.
 	last := v.bot.LastAutoRestart()
-	if last.Copy != c.ID && a.call.succeeded() { // another part's restart has followed
+	if last.Copy != a.ID && a.call.succeeded() { // another part's restart has followed
 		last = a.call.cmd.(*fsm.RestartBySetting).AutoRestart
 	}
-	if last.Copy == c.ID && last.At > a.announcedAt {
+	if last.Copy == a.ID && last.At > a.announcedAt {
 		a.announcedAt = last.At
-		a.askForMemoryAt = c.now() + memoryRetry
-		c.host.emit(AutoRestart{Copy: c.ID, Why: last.Why})
+		a.askForMemoryAt = a.now() + memoryRetry
+		a.host.emit(AutoRestart{Copy: a.ID, Why: last.Why})
 	}
 }

@@ -96,7 +96,7 @@ func TestMemoryThatLevelsOffAboveTheLimitCausesNoLoop(t *testing.T) {
 				c = r.replace(c)
 			}
 			got = append(got, r.measureUntil(c, tc.mibAt, func() bool { return r.worker().Version > i }))
-			if r.run(0); r.worker().Version > i && !c.hasTooMuchMemory() {
+			if r.run(0); r.worker().Version > i && !c.autoRestart.hasTooMuchMemory() {
 				t.Errorf("%s: process %d may linger after its restart", name, i)
 			}
 		}
@@ -143,7 +143,7 @@ func TestCopyAboveTheLimitDoesNotLinger(t *testing.T) {
 		c.NoteMemory(later * mib)
 		c.lingering.replacedAt = r.now
 		r.m.View(func(_ uint64, s *fsm.State) {
-			if v, _ := c.look(s); c.mustNotLinger(&v) != want {
+			if v, _ := c.look(s); c.lingering.mustNotLinger(&v) != want {
 				t.Errorf("with %d MiB, it must end: %t", later, !want)
 			}
 		})
@@ -165,7 +165,7 @@ func TestFailedSuccessorIsNotTriedInALoop(t *testing.T) {
 
 func TestTrialGoesOnThroughRestartsBySettings(t *testing.T) {
 	r, c := newTrial()
-	c.finish(1, 0)
+	c.delivery.finish(1, 0)
 	r.setKeys(t, `"worker_restart_at":"*/2 * * * *","worker_settings":{"worker_overlap":"false"}`)
 	began := r.now
 	for onTrial := true; onTrial && r.now-began < time.Hour; r.run(time.Second) {

@@ -71,49 +71,49 @@ func (a *awaitedAnswers) report() (list fsm.AwaitedAnswers) {
 // anyIsAboutToBeAnswered reports whether the program is probably still working on a recent interaction.
 func (a *awaitedAnswers) anyIsAboutToBeAnswered(now Time) bool {
 	return slices.ContainsFunc(a.all, func(in awaitedAnswer) bool {
-		mayGetAnswer := in.expectsAnswer || in.answered
-		return mayGetAnswer && now-in.runBeganAt < longestPause
+		mayGetAnswer := in.run.expectsAnswer() || in.Answered()
+		return mayGetAnswer && now-in.run.beganAt < longestPause
 	})
 }
 
 // updateAwaited brings the list up to date with the program's answers.
-func (c *WorkerCopy) updateAwaited() {
-	a := &c.awaited
+func (r *interactionRuns) updateAwaited() {
+	a := &r.awaited
 	before := a.seq
-	a.drop(func(in awaitedAnswer) bool { return in.runner != c || !in.userWaits(c.host.at) })
+	a.drop(func(in awaitedAnswer) bool { return in.run.copy != r.copy || !in.userWaits(r.host.at) })
 	for i := range a.all {
 		in := &a.all[i]
-		if mayNeedDeferral := in.expectsAnswer && !in.answered; mayNeedDeferral != in.reported.MayNeedDeferral {
+		if mayNeedDeferral := in.run.expectsAnswer() && !in.Answered(); mayNeedDeferral != in.reported.MayNeedDeferral {
 			in.reported.MayNeedDeferral = mayNeedDeferral
 			a.seq++
 		}
 	}
 	if a.seq != before {
-		c.reports.progressChanged = true
+		r.reports.progressChanged = true
 	}
 }
 
 // dropAwaitedOfNextCopy is called when the copy stops. The interactions that the next copy runs get no notice.
-func (c *WorkerCopy) dropAwaitedOfNextCopy() {
-	c.awaited.drop(func(in awaitedAnswer) bool {
-		return c.events.at(in.Pos) != nil && !slices.Contains(c.verdict.lastRuns, in.Pos)
+func (r *interactionRuns) dropAwaitedOfNextCopy() {
+	r.awaited.drop(func(in awaitedAnswer) bool {
+		return r.events.at(in.Pos) != nil && !slices.Contains(r.copy.life.verdict.lastRuns, in.Pos)
 	})
 }
 
 // userWaits reports whether the user of an interaction that has begun has yet to see what has become of it.
 func (in *Interaction) userWaits(at Moment) bool {
 	hasExpired := millis(at.Wall-in.readAt) >= fsm.InteractionLife*time.Millisecond
-	isRunning := in.runEndedAt == 0
-	hasJustEnded := at.Now-in.runEndedAt < unansweredFor
+	hasJustEnded := at.Now-in.run.endedAt < unansweredFor
 	switch {
 	case hasExpired || in.hasWebhookWrite:
 		return false
-	case !in.answered:
-		return isRunning || hasJustEnded
-	case in.firstAnswer == deferral.DeferredUpdate: // it may be the whole answer, since it shows no "thinking"
-		return isRunning && !in.runWaitsForUser
-	case in.firstAnswer == deferral.Deferred: // after an error, only an end of the process that follows is to blame
-		return !in.runHasThrown || hasJustEnded
+	case !in.Answered():
+		return !in.run.hasEnded() || hasJustEnded
+	case in.answer.acceptedType == deferral.DeferredUpdate: // it may be the whole answer, since it shows no "thinking"
+		return in.run.stage == listenersRun
+	case in.answer.acceptedType == deferral.Deferred:
+		// After an error, only an end of the process that follows is to blame.
+		return in.run.stage != endedWithError || hasJustEnded
 	}
 	return false
 }

@@ -39,7 +39,7 @@ type watchedCommand struct {
 func (j *canary) noteInteraction(e *Event) {
 	in := e.interaction
 	// An answer of an earlier run says nothing about this release.
-	if !j.isWatching || in.Kind != origin.Command || in.mayHaveReachedDiscord {
+	if !j.isWatching || in.Kind != origin.Command || in.answer.mayHaveReachedDiscord() {
 		return
 	}
 	i := slices.IndexFunc(j.commands, func(cmd *watchedCommand) bool { return cmd.hash == in.Command })
@@ -65,7 +65,7 @@ func (j *canary) suspectCommands(list *botInteractions) (suspicions []suspicion)
 			continue
 		}
 		wait := suspicionTime
-		if slices.ContainsFunc(cmd.uses, func(use *Event) bool { return use.interaction.answered }) {
+		if slices.ContainsFunc(cmd.uses, func(use *Event) bool { return use.interaction.Answered() }) {
 			wait = deferredSuspicionTime
 		}
 		first := cmd.uses[:severalUsers]
@@ -81,8 +81,8 @@ func (j *canary) suspectCommands(list *botInteractions) (suspicions []suspicion)
 
 func hasAnswer(use *Event) bool {
 	in := use.interaction
-	isMoreThanDeferred := in.answered && in.firstAnswer != deferral.Deferred
-	discordHasRefused := in.mayHaveReachedDiscord && in.answers == 0
+	isMoreThanDeferred := in.Answered() && in.answer.acceptedType != deferral.Deferred
+	discordHasRefused := in.answer.mayHaveReachedDiscord() && in.run.answers == 0
 	return isMoreThanDeferred || in.hasWebhookWrite || discordHasRefused
 }
 

@@ -19,6 +19,7 @@ const childExitWait = 10 * time.Second
 
 // family is what a copy knows of its parent or of its children.
 type family struct {
+	component
 	parent   *WorkerCopy
 	children []*WorkerCopy
 	// isManager means that the copy leaves all events to parts: it has had a child, or its manager is spread.
@@ -36,8 +37,8 @@ type abandonedPart struct {
 
 func (c *WorkerCopy) isChild() bool { return c.family.parent != nil }
 
-func (c *WorkerCopy) anyChild(match func(*WorkerCopy) bool) bool {
-	return slices.ContainsFunc(c.family.children, match)
+func (f *family) anyChild(match func(*WorkerCopy) bool) bool {
+	return slices.ContainsFunc(f.children, match)
 }
 
 // runsEvents reports whether the copy has taken over, and hasn't begun to stop.
@@ -48,10 +49,10 @@ func (c *WorkerCopy) runsEvents() bool { return c.status.hasServed && c.isServin
 func (c *WorkerCopy) OfferChild(state *fsm.State, hello link.Message) *fsm.Offer {
 	shards, err := fsm.NewShardList(hello.Shards, hello.TotalShards)
 	isAble := err == nil && hello.Lacks == "" && state.Rules >= fsm.RulesParts
-	if !isAble || !c.mayBeManager() || !c.isServing() {
+	if !isAble || !c.family.mayBeManager() || !c.isServing() {
 		return nil
 	}
-	c.becomeManager()
+	c.family.becomeManager()
 	return &fsm.Offer{
 		ConsumerRef: fsm.ConsumerRef{Bot: c.Ref.Bot, Consumer: fsm.PartConsumer(shards)}, Shards: shards, Parent: c.ID,
 		Copy: fsm.Copy{
@@ -61,16 +62,16 @@ func (c *WorkerCopy) OfferChild(state *fsm.State, hello link.Message) *fsm.Offer
 }
 
 // mayBeManager reports whether the copy may leave its events to parts.
-func (c *WorkerCopy) mayBeManager() bool {
-	hasOwnEvents := c.cursor.isSet() || c.reports.wantedState >= fsm.CopyReady
-	isMain := c.Ref.Consumer == fsm.WorkerConsumer
-	return c.family.isManager || (isMain && !hasOwnEvents && !c.supervisor.keepsOneCursor)
+func (f *family) mayBeManager() bool {
+	hasOwnEvents := f.cursor.isSet() || f.reports.wantedState >= fsm.CopyReady
+	isMain := f.Ref.Consumer == fsm.WorkerConsumer
+	return f.isManager || (isMain && !hasOwnEvents && !f.supervisor.keepsOneCursor)
 }
 
-func (c *WorkerCopy) becomeManager() {
-	c.family.isManager = true
-	c.login = login{} // a script may have logged in and out before
-	c.processes.noteContact()
+func (f *family) becomeManager() {
+	f.isManager = true
+	f.copy.life.login = login{} // a script may have logged in and out before
+	f.copy.life.processes.noteContact()
 }
 
 // StartChild takes the result of the command from OfferChild, and returns the child. It returns nil if the process
@@ -78,7 +79,7 @@ func (c *WorkerCopy) becomeManager() {
 func (c *WorkerCopy) StartChild(offer *fsm.Offer, result fsm.Result) *WorkerCopy {
 	h := c.host
 	if result.Code == fsm.Refused {
-		c.keepOneCursor(result.Msg)
+		c.family.keepOneCursor(result.Msg)
 	}
 	if result.Code != fsm.OK || !c.isServing() || h.closed {
 		h.Forget(offer.Copy.ID)
@@ -99,75 +100,76 @@ func (c *WorkerCopy) StartChild(offer *fsm.Offer, result fsm.Result) *WorkerCopy
 
 // keepOneCursor restarts a program whose processes don't fit the parts, as when one process has a client for each of
 // several shards. From then on, all processes of the supervisor's copies share one position in the journal.
-func (c *WorkerCopy) keepOneCursor(why string) {
-	if c.isChild() {
-		c = c.family.parent
+func (f *family) keepOneCursor(why string) {
+	if f.copy.isChild() {
+		f = &f.parent.family
 	}
-	if c.isServing() {
-		c.supervisor.keepsOneCursor = true
-		c.host.emit(PartsGivenUp{Copy: c.ID, Why: why})
-		c.askedToDrain = true
+	if f.isServing() {
+		f.supervisor.keepsOneCursor = true
+		f.host.emit(PartsGivenUp{Copy: f.ID, Why: why})
+		f.copy.life.askedToDrain = true
 	}
 }
 
 // followParent stops a child whose parent stops.
-func (c *WorkerCopy) followParent() {
-	parent := c.family.parent
+func (f *family) followParent() {
+	parent := f.parent
 	if parent == nil || parent.isServing() {
 		return
 	}
 	if parent.shutdown.blamesProgram() { // one of the child's events may have caused that, through a message
-		c.halt(causeFault, "the process that started it has ended")
+		f.halt(causeFault, "the process that started it has ended")
 	} else {
-		c.halt(causeOutside, "")
+		f.halt(causeOutside, "")
 	}
-	if parent.processes.haveEnded() {
-		c.processesExited(parent.processes.exit, causeOutside)
+	if parent.life.processes.haveEnded() {
+		f.copy.life.processesExited(parent.life.processes.exit, causeOutside)
 	}
 }
 
 // checkChildren proposes fsm.CopyReady for a parent whose children can take over. It stops a parent whose program
 // doesn't replace a child that has ended, as a shell doesn't: only a new start brings that child's shards back.
-func (c *WorkerCopy) checkChildren(v *view) {
-	if c.status.state == fsm.CopyStarting && c.childrenCanTakeOver(v) {
-		c.expectEarlierParts(v)
-		c.proposeManagerReady()
+func (f *family) checkChildren(v *view) {
+	if f.status.state == fsm.CopyStarting && f.childrenCanTakeOver(v) {
+		f.expectEarlierParts(v)
+		f.proposeManagerReady()
 	}
-	limit := millis(c.settings.StartTimeoutMS)
-	for _, p := range c.family.abandoned {
-		if limit > 0 && c.status.state != fsm.CopyDraining && c.host.due(max(p.since, c.startup.beganAt)+limit) {
+	limit := millis(f.settings.StartTimeoutMS)
+	for _, p := range f.abandoned {
+		missingSince := max(p.since, f.copy.life.startup.beganAt)
+		if limit > 0 && f.status.state != fsm.CopyDraining && f.host.due(missingSince+limit) {
 			why := fmt.Sprintf("the program has had no process for shards %v for %v", p.shards, limit)
-			c.halt(causeMissingChild, why)
+			f.halt(causeMissingChild, why)
 		}
 	}
 }
 
 // expectEarlierParts is called when a parent gets ready. A new release has to start a process for each part that the
 // worker has had, or it fails its trial. Any other program may have only some shards on purpose.
-func (c *WorkerCopy) expectEarlierParts(v *view) {
-	if !c.trial.releaseInDoubt || c.reports.wantedState >= fsm.CopyReady {
+func (f *family) expectEarlierParts(v *view) {
+	if !f.copy.trial.releaseInDoubt || f.reports.wantedState >= fsm.CopyReady {
 		return
 	}
 	for _, part := range v.bot.PartsInUse() {
-		if !c.anyChild(func(child *WorkerCopy) bool { return child.Shards.Overlaps(part.Shards) }) {
-			c.family.abandoned = append(c.family.abandoned, abandonedPart{part.Shards, c.now()})
+		if !f.anyChild(func(child *WorkerCopy) bool { return child.Shards.Overlaps(part.Shards) }) {
+			f.abandoned = append(f.abandoned, abandonedPart{part.Shards, f.now()})
 		}
 	}
 }
 
-func (c *WorkerCopy) proposeManagerReady() {
-	if c.isServing() {
-		ready := &fsm.UpdateCopy{ConsumerRef: c.Ref, ID: c.ID, State: fsm.CopyReady, IsManager: true}
-		c.reports.raiseState(c.host, ready)
+func (f *family) proposeManagerReady() {
+	if f.isServing() {
+		ready := &fsm.UpdateCopy{ConsumerRef: f.Ref, ID: f.ID, State: fsm.CopyReady, IsManager: true}
+		f.reports.raiseState(f.host, ready)
 	}
 }
 
 // childrenCanTakeOver reports whether any child is ready. If another copy is active, the children have to be ready for
 // all shards, or for all parts that the other copy's children have.
-func (c *WorkerCopy) childrenCanTakeOver(v *view) bool {
+func (f *family) childrenCanTakeOver(v *view) bool {
 	var ready fsm.ShardList
 	var readyParts []string
-	for _, child := range c.family.children {
+	for _, child := range f.children {
 		if child.isServing() && child.status.state >= fsm.CopyReady {
 			ready = ready.With(child.Shards)
 			readyParts = append(readyParts, child.Ref.Consumer)
@@ -187,62 +189,51 @@ func (c *WorkerCopy) childrenCanTakeOver(v *view) bool {
 }
 
 // childLinkEnded records that a child's process has ended.
-func (c *WorkerCopy) childLinkEnded() {
-	e := c.family.lastWords
+func (f *family) childLinkEnded() {
+	e := f.lastWords
 	if e.description == "" {
 		e.description = "the process was killed, or has ended without a word"
 	}
-	c.processesExited(e, causeFault)
+	f.copy.life.processesExited(e, causeFault)
 }
 
 // endChild ends the process of a child that has stopped. If the parent is about to stop too, the child waits for the
 // parent's signal, because the program would start another child in its place.
-func (c *WorkerCopy) endChild() {
-	parent := c.family.parent
+func (f *family) endChild() {
+	parent := f.parent
 	if !parent.isServing() || parent.status.isDraining() {
 		return
 	}
-	if c.shutdown.cause == causeRemoved || c.host.due(c.shutdown.since+childExitWait) {
-		c.addons.closeAll(c.host)
-		c.childLinkEnded()
+	if f.shutdown.cause == causeRemoved || f.host.due(f.shutdown.since+childExitWait) {
+		f.addons.closeAll(f.host)
+		f.childLinkEnded()
 		return
 	}
-	isEndingByItself := c.processes.gotSIGTERM || c.login.isLoggedOut()
-	if !isEndingByItself && !c.processes.toldToStop {
-		c.processes.toldToStop = true
-		c.addons.sendAll(c.host, link.OpStop)
+	isEndingByItself := f.copy.life.processes.gotSIGTERM || f.copy.life.login.isLoggedOut()
+	if !isEndingByItself && !f.copy.life.processes.toldToStop {
+		f.copy.life.processes.toldToStop = true
+		f.addons.sendAll(f.host, link.OpStop)
 	}
 }
 
-// leaveFamily is called when the host is done with a child.
-func (c *WorkerCopy) leaveFamily() {
-	f := &c.family.parent.family
-	f.children = slices.DeleteFunc(f.children, func(other *WorkerCopy) bool { return other == c })
-	hasManager := len(c.family.parent.addons.links) > 0
-	programHasEndedIt := hasManager && c.processes.gotSIGTERM && !c.processes.toldToStop
-	isReplaced := c.family.parent.anyChild(func(other *WorkerCopy) bool { return other.Shards.Overlaps(c.Shards) })
+// leave is called when the host is done with a child.
+func (f *family) leave() {
+	ofParent := &f.parent.family
+	ofParent.children = slices.DeleteFunc(ofParent.children, func(other *WorkerCopy) bool { return other == f.copy })
+	hasManager := len(f.parent.addons.links) > 0
+	programHasEndedIt := hasManager && f.copy.life.processes.gotSIGTERM && !f.copy.life.processes.toldToStop
+	isReplaced := ofParent.anyChild(func(other *WorkerCopy) bool { return other.Shards.Overlaps(f.copy.Shards) })
 	if !programHasEndedIt && !isReplaced {
-		f.abandoned = append(f.abandoned, abandonedPart{c.Shards, c.now()})
+		ofParent.abandoned = append(ofParent.abandoned, abandonedPart{f.copy.Shards, f.now()})
 	}
-}
-
-// servesOn reports whether a copy that drains without a successor still takes new events. A child does so as long as
-// any child of its parent does, since its successor can't start before all of them have ended.
-func (c *WorkerCopy) servesOn() bool {
-	if !c.isChild() || !c.family.parent.status.isDraining() {
-		return c.drain().servesOn()
-	}
-	return c.family.parent.anyChild(func(child *WorkerCopy) bool {
-		return child.runsEvents() && child.status.isDraining() && child.drain().servesOn()
-	})
 }
 
 // StartsParts records that the program's manager has the nodes start its children, and reports whether it may.
 func (c *WorkerCopy) StartsParts() bool {
-	if !c.Spreads || !c.mayBeManager() {
+	if !c.Spreads || !c.family.mayBeManager() {
 		return false
 	}
-	c.becomeManager()
-	c.proposeManagerReady()
+	c.family.becomeManager()
+	c.family.proposeManagerReady()
 	return c.isServing()
 }

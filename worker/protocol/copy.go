@@ -158,16 +158,14 @@ func (c *copyBase) noteCaughtUp(v *view) {
 }
 
 // noteDrainLimit stops a draining copy from taking further events, once the copy has a drain limit: the position of the
-// last event that it may run. It reports whether this call has stopped the copy's reading. The copy's progress is then
-// reported at once, because the next copy waits to learn up to where this copy has read.
-func (c *copyBase) noteDrainLimit(v *view) bool {
+// last event that it may run. The copy's progress is then reported at once, because the next copy waits to learn up to
+// where this copy has read.
+func (c *copyBase) noteDrainLimit(v *view) {
 	hasLimit := v.me.State == fsm.CopyDraining && v.me.DrainLimit != fsm.NoDrainLimit
-	if !hasLimit || c.cursor.takesNoMore {
-		return false
+	if hasLimit && !c.cursor.takesNoMore {
+		c.cursor.takesNoMore = true
+		c.reports.progressIsAwaited = true
 	}
-	c.cursor.takesNoMore = true
-	c.reports.progressIsAwaited = true
-	return true
 }
 
 // markRunning records that the copy begins an event.

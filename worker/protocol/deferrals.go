@@ -192,7 +192,7 @@ func (d deferrer) followRecord(in *Interaction, r deferral.Record, age time.Dura
 	case r.Stub != 0: // the answer became a follow-up, so the deferral's own message has to be deleted
 		r.Withdrawn = true
 		d.proposeRecord(in, r)
-	case in.answered && !r.Answered && othersNeedRecord:
+	case in.Answered() && !r.Answered && othersNeedRecord:
 		r.Answered = true
 		d.proposeRecord(in, r)
 	case r.Answered:
@@ -266,12 +266,12 @@ func (d deferrer) beginRequest(in *Interaction) *Call {
 // considerDeferring proposes a deferral for an interaction that has none, when one is due.
 func (d deferrer) considerDeferring(in *Interaction, r deferral.Record, age time.Duration) {
 	// It is too late to defer, or needless. Look again later, in case another node has deferred.
-	if in.answered || age >= answerWindow {
+	if in.Answered() || age >= answerWindow {
 		in.watch.nextAt = d.now() + max(deferral.After-age, resendAfter)
 		return
 	}
 	limit, least, needed := d.deferAfter(in)
-	if !needed || in.answers > 0 { // in.answers counts the program's answers that are on their way, or have succeeded
+	if !needed || in.run.answers > 0 {
 		return
 	}
 	if !d.deferralIsDue(in, age, limit, least) {
@@ -310,11 +310,11 @@ func (d deferrer) deferAfter(in *Interaction) (limit, least time.Duration, neede
 	}
 	// The owner is the copy, or running instance of the worker, that has to run the event.
 	run := d.bot.WorkerRunOf(in.guild, in.Pos)
-	runsHere := in.runner != nil && in.runner.isServing() && in.expectsAnswer
+	runsHere := in.run.copy != nil && in.run.copy.isServing() && in.run.expectsAnswer()
 	runsElsewhere := run.HasOwner && run.Node != d.host.Self && run.IsRead
 	switch {
-	case runsHere && in.runner.events.anyRunning((*Event).isBacklog): // a backlog slows the node too, so defer earlier
-		return deferral.After, beatEvery, true
+	case runsHere && in.run.copy.events.anyRunning((*Event).isBacklog):
+		return deferral.After, beatEvery, true // a backlog slows the node too, so defer earlier
 	case runsHere:
 		return deferral.Latest, beatEvery, true
 	case d.bot.WorkerHasFinished(in.guild, in.Pos):

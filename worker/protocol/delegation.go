@@ -26,25 +26,25 @@ func (o *openEvents) anyIsDelegated() bool { return slices.ContainsFunc(o.all, (
 
 // delegate passes one of this copy's events to a lingering copy, if the event belongs to a conversation there. It
 // reports whether it has done so.
-func (c *WorkerCopy) delegate(e *Event) bool {
-	runner := c
-	for _, other := range c.host.workers {
-		if other == c || other.Ref != c.Ref || !other.canBeDelegate(e.Entry) {
+func (l *lingering) delegate(e *Event) bool {
+	runner := l.copy
+	for _, other := range l.host.workers {
+		if other == l.copy || other.Ref != l.Ref || !other.lingering.canBeDelegate(e.Entry) {
 			continue
 		}
-		if other.keepsGuildForVoice(e.Guild) {
+		if other.voice.keepsGuildForVoice(e.Guild) {
 			runner = other
 			break
 		}
 		// Of the copies that have written the menu which a click comes from, the last writer gets the click. lastWrite
 		// is higher for a later write, and 0 if the copy hasn't written the menu, or the event is no click or form.
-		in := c.interaction(e.Entry)
-		keepsMenus := other.lingering.replacedWithin(other.settings.LingerMS, c.now())
-		if keepsMenus && other.menus.lastWrite(in) > runner.menus.lastWrite(in) {
+		in := l.interaction(e.Entry)
+		keepsMenus := other.lingering.replacedWithin(other.settings.LingerMS, l.now())
+		if keepsMenus && other.interactions.menus.lastWrite(in) > runner.interactions.menus.lastWrite(in) {
 			runner = other
 		}
 	}
-	if runner == c {
+	if runner == l.copy {
 		return false
 	}
 	e.delegation.to = runner
@@ -52,23 +52,40 @@ func (c *WorkerCopy) delegate(e *Event) bool {
 }
 
 // canBeDelegate reports whether the copy lingers, and is still going to read an event.
-func (c *WorkerCopy) canBeDelegate(e *fsm.Entry) bool {
-	return c.lingering.isLingering() && c.isServing() && c.cursor.read < e.Pos && c.connections.forEvent(e) != nil
+func (l *lingering) canBeDelegate(e *fsm.Entry) bool {
+	return l.isLingering() && l.isServing() && l.cursor.read < e.Pos && l.connections.forEvent(e) != nil
 }
 
-// takeWhileLingering is take for a lingering copy, which owns none of the events that it still reads. The copy runs the
-// event if the event's owner has delegated it to this copy. Otherwise only the copy's cache and collectors get the
-// event.
-func (c *WorkerCopy) takeWhileLingering(v *view, entry *fsm.Entry) bool {
-	inOwner, decided := c.ownersDecision(v, entry.Pos)
+// follow is delivery.follow for a lingering copy. It owns none of the events that it still reads, so its reading is no
+// progress to report.
+func (l *lingering) follow(v *view) (more bool) {
+	d := &l.copy.delivery
+	if !l.isFull() && !v.page.lost {
+		v.page.fill(v.bot)
+	}
+	l.connections.sendAhead(l.cursor.takeMemberAnswers(v.bot))
+	// Even a voice event that was sent ahead is taken, since its owner may have delegated it, and then waits for it.
+	take := func(v *view, entry *fsm.Entry) bool { return d.takeBy(l.take, v, entry) }
+	waits := d.settleHeldEvents(v) || l.takePage(v, take)
+	if l.cursor.read == v.bot.LastPos && !waits {
+		d.endCatchUp()
+	}
+	l.noteCaughtUp(v)
+	return !waits && v.page.isFull()
+}
+
+// take runs an event if its owner has delegated it to this copy. Otherwise only the copy's cache and collectors get the
+// event. It reports false if the event has to wait.
+func (l *lingering) take(v *view, entry *fsm.Entry) bool {
+	inOwner, decided := l.ownersDecision(v, entry.Pos)
 	if !decided {
 		return false
 	}
-	stream := c.connections.forEvent(entry)
-	if inOwner != nil && inOwner.delegation.to == c {
+	stream := l.connections.forEvent(entry)
+	if inOwner != nil && inOwner.delegation.to == l.copy {
 		ownersStatus := &inOwner.stream.copy.status
 		e := &Event{Entry: entry, stream: stream, Again: inOwner.Again || ownersStatus.cameBeforeTakeover(entry.Pos)}
-		if !c.beginAndSend(v, e) {
+		if !l.copy.delivery.beginAndSend(v, e) {
 			return false
 		}
 		inOwner.delegation.run = e
@@ -89,16 +106,16 @@ func (c *WorkerCopy) takeWhileLingering(v *view, entry *fsm.Entry) bool {
 
 // ownersDecision reports whether the owner of the event at a position has decided who runs it. A lingering copy reads
 // an event only after that. inOwner is the owner's Event, if the event is still open there.
-func (c *WorkerCopy) ownersDecision(v *view, pos uint64) (inOwner *Event, decided bool) {
+func (l *lingering) ownersDecision(v *view, pos uint64) (inOwner *Event, decided bool) {
 	if v.consumer.Finished(pos) {
 		return nil, true
 	}
-	i := slices.IndexFunc(c.host.workers, func(other *WorkerCopy) bool { return other.ID == v.consumer.Owner(pos) })
+	i := slices.IndexFunc(l.host.workers, func(other *WorkerCopy) bool { return other.ID == v.consumer.Owner(pos) })
 	if i < 0 {
 		return nil, false
 	}
-	owner := c.host.workers[i]
-	takesEvents := owner.isServing() && owner.cursor.isFollowing() && !owner.login.isLoggedOut()
+	owner := l.host.workers[i]
+	takesEvents := owner.isServing() && owner.cursor.isFollowing() && !owner.life.login.isLoggedOut()
 	if !takesEvents || owner.readAsOwner() < pos { // the owner hasn't come to the event yet
 		return nil, false
 	}
@@ -111,16 +128,16 @@ func (c *WorkerCopy) ownersDecision(v *view, pos uint64) (inOwner *Event, decide
 
 // settleDelegated reports whether a delegate has finished one of this copy's events. If the delegate is not going to
 // finish the event, this copy takes it back.
-func (c *WorkerCopy) settleDelegated(e *Event) (finished bool) {
+func (l *lingering) settleDelegated(e *Event) (finished bool) {
 	if !e.isDelegated() {
 		return false
 	}
 	d := e.delegation
 	if d.isFinished() {
-		c.reports.progressChanged = true
+		l.reports.progressChanged = true
 		// The delegate still runs the event, which waits for a user and must not run again. Tell the cluster at once.
 		if d.run.rerun.stage == runFinalAndReported {
-			c.reports.progressIsAwaited = true
+			l.reports.progressIsAwaited = true
 		}
 		return true
 	}
@@ -141,13 +158,13 @@ func (d delegation) isFinished() bool {
 	if d.run == nil {
 		return false
 	}
-	return d.run.state == eventFinished || d.to.rerunPolicy().isLastRun(d.run)
+	return d.run.state == eventFinished || d.to.delivery.rerunPolicy().isLastRun(d.run)
 }
 
 // leavesToDelegate reports whether this copy, which is about to end, reports a delegated event as finished. It does so
 // if the delegate has begun the event and will finish it. Otherwise the next owner would run it beside the delegate.
-func (c *WorkerCopy) leavesToDelegate(e *Event) bool {
-	isEnding := !c.isServing() || c.login.isLoggedOut()
+func (l *lingering) leavesToDelegate(e *Event) bool {
+	isEnding := !l.isServing() || l.copy.life.login.isLoggedOut()
 	if e.delegation.run == nil || !isEnding {
 		return false
 	}

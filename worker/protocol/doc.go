@@ -10,8 +10,7 @@
 //
 // A copy is one run of a program. There are two kinds. A WorkerCopy is started and stopped by a Supervisor, and usually
 // has botnode's add-on in its library. A ClientCopy is a client that has connected with a key of its own. Each copy is
-// made of components. A component has its own fields and methods, and a decision that needs several components is a
-// method of the copy.
+// made of components. A component owns its state, and the decisions about that state.
 //
 // Both kinds have these components:
 //
@@ -22,28 +21,34 @@
 //	reports      what the cluster has yet to be told
 //	shutdown     serving -> halted -> ... -> over, and why the copy stops
 //
-// Only a WorkerCopy has these:
+// A WorkerCopy takes the inputs, and leaves most decisions to three components:
 //
-//	processes    started -> in contact -> ended
+//	delivery         which events the copy gets, and when
+//	  pace           how far apart the events of a backlog begin
+//	  allowance      which events the cluster has allowed the copy to begin
+//	interactionRuns  the interactions that the copy runs
+//	  awaited        those whose users wait for the copy's answer
+//	  menus          the messages with components that the copy has written
+//	lifecycle        the program, from its start to its end
+//	  processes      started -> in contact -> ended
+//	  startup        the time until the copy takes over
+//	  login          logged in <-> logged out
+//	  probe          whether the program's event loop is blocked
+//	  verdict        what the cluster is told about the copy's end
+//
+// Its other components are these:
+//
 //	addons       the links to the add-ons, and whether they report on events
-//	startup      the time until the copy takes over
-//	login        logged in <-> logged out
-//	probe        whether the program's event loop is blocked
-//	pace         how far apart the events of a backlog begin
-//	allowance    which events the cluster has allowed the copy to begin
-//	awaited      the interactions whose users wait for the copy's answer
 //	requests     whether the program is making requests
+//	voiceJoins   the voice channels that the copy has joined, or has claimed from an earlier copy
 //	quietWait    a restart's wait for a quiet moment
 //	autoRestart  whether the copy's memory or a schedule calls for a restart
-//	handover     whether jobs and ports are paused for a successor
-//	lingering    not lingering -> lingers -> has lingered
-//	menus        the messages with components that the copy has written
-//	voice        the voice channels that the copy has joined, or has claimed from an earlier copy
 //	findings     what the add-ons have seen that the status should warn of
 //	trial        whether the copy's release may still be rolled back
 //	canary       whether the users of the copy's release have trouble that those of the old one haven't
 //	family       the parent of a process that the program has started for some shards, or a parent's children
-//	verdict      what the cluster is told about the copy's end
+//	handover     only with an overlap: whether jobs and ports are paused for a successor
+//	lingering    only with an overlap: not lingering -> lingers -> has lingered
 //
 // Two more, drain and rerunPolicy, keep no state. They are made from the others when a decision needs them.
 //

@@ -28,51 +28,47 @@ const (
 
 // checkDrain has a copy drain when it is asked to, and stops a draining copy when it is done. more means that the copy
 // has events left to read.
-func (c *WorkerCopy) checkDrain(v *view, more bool) {
-	if c.staysForConversations() {
+func (l *lifecycle) checkDrain(v *view, more bool) {
+	if l.copy.lingering.staysForConversations() {
 		return
 	}
-	if c.status.isDraining() {
-		if !c.anyChild((*WorkerCopy).runsEvents) {
-			c.stopIfDrained(v, more)
+	if l.status.isDraining() {
+		if !l.copy.family.anyChild((*WorkerCopy).runsEvents) {
+			l.stopIfDrained(v, more)
 		}
 		return
 	}
-	if !c.isAskedToStop() {
+	if !l.isAskedToStop() {
 		return
 	}
-	if c.status.state == fsm.CopyActive {
-		c.proposeState(fsm.CopyDraining)
+	if l.status.state == fsm.CopyActive {
+		l.proposeState(fsm.CopyDraining)
 	} else { // it has not taken over, so it has nothing to finish
-		c.halt(causePlanned, "")
+		l.halt(causePlanned, "")
 	}
 }
 
 // isAskedToStop reports whether the copy has to stop, whether or not it has a successor.
-func (c *WorkerCopy) isAskedToStop() bool { return c.processes.gotSIGTERM || c.askedToDrain }
+func (l *lifecycle) isAskedToStop() bool { return l.processes.gotSIGTERM || l.askedToDrain }
 
-func (c *WorkerCopy) stopIfDrained(v *view, more bool) {
-	d := c.drain()
-	d.isLeaving = v.me.Leaving || c.isAskedToStop()
-	// Two kinds of copy go on waiting for events that wait for users. A lingering copy does, because it still gets the
-	// users' answers. A copy that could not linger, and whose successor is active, may use the whole drain timeout.
-	couldNotLinger := !c.lingering.hasBegun() && v.hasActiveCopy()
-	mayGiveUpOnUsers := !c.lingering.isLingering() && !couldNotLinger
+func (l *lifecycle) stopIfDrained(v *view, more bool) {
+	d := l.drain()
+	d.isLeaving = v.me.Leaving || l.isAskedToStop()
 	switch {
-	case c.isChild() && v.me.DrainLimit == fsm.NoDrainLimit && c.servesOn() && !d.servesOn():
+	case l.copy.isChild() && v.me.DrainLimit == fsm.NoDrainLimit && l.servesOn() && !d.servesOn():
 		return // it serves on while another child has to wait
 	case d.hasFinishedAll() && !more:
-		if !c.waitsForLastRequests(d) {
-			c.halt(causePlanned, "")
+		if !l.waitsForLastRequests(d) {
+			l.halt(causePlanned, "")
 		}
-	case mayGiveUpOnUsers && d.waitsForUsersInVain():
-		if !c.waitsForLastRequests(d) {
-			c.giveUp("")
+	case !l.copy.lingering.goesOnWaitingForUsers(v) && d.waitsForUsersInVain():
+		if !l.waitsForLastRequests(d) {
+			l.giveUp("")
 		}
 	case d.hasTimedOut():
-		c.giveUp("")
+		l.giveUp("")
 	default:
-		c.drainedAt = 0
+		l.drainedAt = 0
 	}
 }
 
@@ -82,16 +78,16 @@ const requestGap = 300 * time.Millisecond
 // waitsForLastRequests reports whether a copy that has finished its events stays for work that no listener has awaited,
 // such as that on a queue of the program's own. The node sees such work only by its requests, and by the users who wait
 // for an answer. The wait is short, since a periodic job may make requests for ever.
-func (c *WorkerCopy) waitsForLastRequests(d drain) bool {
-	c.drainedAt = cmp.Or(c.drainedAt, d.now)
-	if !d.hasTimeLeft() || c.host.due(c.drainedAt+longestPause) {
+func (l *lifecycle) waitsForLastRequests(d drain) bool {
+	l.drainedAt = cmp.Or(l.drainedAt, d.now)
+	if !d.hasTimeLeft() || l.host.due(l.drainedAt+longestPause) {
 		return false
 	}
-	if c.requests.underWay > 0 || c.awaited.anyIsAboutToBeAnswered(d.now) {
+	if l.copy.requests.underWay > 0 || l.copy.interactions.awaited.anyIsAboutToBeAnswered(d.now) {
 		return true
 	}
-	lastActiveAt := max(c.requests.lastEndedAt, c.events.lastFinishedAt)
-	return lastActiveAt != 0 && !c.host.due(lastActiveAt+requestGap)
+	lastActiveAt := max(l.copy.requests.lastEndedAt, l.events.lastFinishedAt)
+	return lastActiveAt != 0 && !l.host.due(lastActiveAt+requestGap)
 }
 
 // drain has the facts about a draining copy that decide how long it goes on.
@@ -112,12 +108,12 @@ type drain struct {
 	isGivenUp bool
 }
 
-func (c *WorkerCopy) drain() drain {
+func (l *lifecycle) drain() drain {
 	d := drain{
-		events: &c.events, now: c.now(), beganAt: c.status.since, timeout: millis(c.settings.DrainTimeoutMS),
-		takesNoMore: c.cursor.takesNoMore, hurried: cmp.Or(c.family.parent, c).quietWait.hurried,
+		events: &l.events, now: l.now(), beganAt: l.status.since, timeout: millis(l.settings.DrainTimeoutMS),
+		takesNoMore: l.cursor.takesNoMore, hurried: cmp.Or(l.copy.family.parent, l.copy).quietWait.hurried,
 	}
-	if !c.trial.isRolledBack {
+	if !l.copy.trial.isRolledBack {
 		return d
 	}
 	if since, hang := d.listenersHangSince(); hang {
@@ -202,4 +198,15 @@ func (d drain) expectsToEndSoon(e *Event) bool {
 		return age < longestPause
 	}
 	return age < youngFor
+}
+
+// servesOn reports whether a copy that drains without a successor still takes new events. A child does so as long as
+// any child of its parent does, since its successor can't start before all of them have ended.
+func (l *lifecycle) servesOn() bool {
+	if !l.copy.isChild() || !l.copy.family.parent.status.isDraining() {
+		return l.drain().servesOn()
+	}
+	return l.copy.family.parent.family.anyChild(func(child *WorkerCopy) bool {
+		return child.runsEvents() && child.status.isDraining() && child.life.drain().servesOn()
+	})
 }

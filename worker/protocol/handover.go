@@ -59,7 +59,7 @@ func (c *WorkerCopy) hasSuccessor(v *view) bool {
 		return !other.Standby && (other.State == fsm.CopyStarting || other.State == fsm.CopyReady)
 	}
 	hasProcessesAndNeverServed := func(other *WorkerCopy) bool {
-		return !other.Standby && !other.status.hasServed && !other.processes.haveEnded()
+		return !other.Standby && !other.status.hasServed && !other.life.processes.haveEnded()
 	}
 	return slices.ContainsFunc(v.consumer.Copies, isStarting) || c.anyOther(hasProcessesAndNeverServed)
 }
@@ -73,7 +73,7 @@ func (h *Host) mayStartCopy(ref fsm.ConsumerRef) bool {
 
 // delaysNextStart reports whether the copy may have jobs or ports that a new copy at this node would collide with.
 func (c *WorkerCopy) delaysNextStart() bool {
-	if c.processes.haveEnded() {
+	if c.life.processes.haveEnded() {
 		return false
 	}
 	if c.isWaitingStandby() && c.isServing() { // its add-on holds the program's start back

@@ -120,7 +120,7 @@ func (h *Host) Close() {
 func (h *Host) Abort() {
 	h.Close()
 	for _, c := range h.workers {
-		c.abort()
+		c.life.abort()
 	}
 	for _, c := range h.clients {
 		c.abort()

@@ -159,7 +159,7 @@ func TestEnds(t *testing.T) {
 		"an early exit":  {func(r *rig) { r.exit(r.started[0]) }, "exit status 1 (before the program", true, nil},
 		"an early crash": {func(r *rig) { r.exit(r.serve()) }, "exit status 1", true, nil},
 		"no add-on": {
-			func(r *rig) { r.started[0].processesExited(exit{description: "Improper token"}, causeFault) },
+			func(r *rig) { r.started[0].life.processesExited(exit{description: "Improper token"}, causeFault) },
 			"Improper token (botnode's add-on", true, nil,
 		},
 		"a late crash": {func(r *rig) {

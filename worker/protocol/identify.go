@@ -16,7 +16,7 @@ import (
 // Identify implements Copy. The first IDENTIFY settles whether the copy has an add-on that reports on events.
 func (c *WorkerCopy) Identify() (first, withoutAddon bool, err error) {
 	if c.family.isManager {
-		c.keepOneCursor("one process has logged in for all shards, and others for some")
+		c.family.keepOneCursor("one process has logged in for all shards, and others for some")
 		return false, false, ErrStopped
 	}
 	if c.cursor.isSet() {
@@ -44,7 +44,7 @@ func (c *WorkerCopy) MayBegin(state *fsm.State) bool {
 	consumer := consumerOf(state, c.Ref)
 	// A login after a logout replaces the cursor. So no other process may still use the old cursor, and the cluster
 	// has to know all that was finished with it.
-	if c.login.isLoggedOut() && (c.cursor.isFollowing() || !c.isAcknowledged(consumer)) {
+	if c.life.login.isLoggedOut() && (c.cursor.isFollowing() || !c.isAcknowledged(consumer)) {
 		return false
 	}
 	// Without an add-on, a library runs each event that it gets. So such a copy begins only when no other copy serves.
@@ -65,7 +65,7 @@ func (c *WorkerCopy) isAcknowledged(consumer *fsm.Consumer) bool {
 
 // Begin implements Copy.
 func (c *WorkerCopy) Begin(o Origin) {
-	if c.login.isLoggedOut() {
+	if c.life.login.isLoggedOut() {
 		c.forgetLastLogin()
 	}
 	c.cursor.set(o)
@@ -73,17 +73,17 @@ func (c *WorkerCopy) Begin(o Origin) {
 
 // forgetLastLogin resets all that refers to the events and pings of the connections before a logout.
 func (c *WorkerCopy) forgetLastLogin() {
-	for _, e := range c.login.unfinished { // the program lives on, and its listeners with it
+	for _, e := range c.life.login.unfinished { // the program lives on, and its listeners with it
 		c.host.emit(Finished{Copy: c.ID, Pos: e.Pos})
-		c.endInteraction(e)
+		c.interactions.end(e)
 	}
-	c.login = login{}
+	c.life.login = login{}
 	c.cursor = cursor{}
 	c.events = openEvents{}
-	c.probe = probe{}
+	c.life.probe = probe{}
 	c.connections.lastPing = 0
-	c.startup.forgetConnections()
-	c.voice = voice{} // without botnode, the logout would have ended the voice connections
+	c.life.startup.forgetConnections()
+	c.voice.voice = voice{} // without botnode, the logout would have ended the voice connections
 }
 
 // AddStream implements Copy.
@@ -111,7 +111,7 @@ func (c *WorkerCopy) refuseOtherShard(id Identify) {
 	what := fmt.Sprintf("the process for shards %v of %d has logged in for shard %d of %d",
 		c.Shards, c.Shards.Total, id.Shard, id.Shards)
 	if c.isChild() {
-		c.keepOneCursor(what)
+		c.family.keepOneCursor(what)
 		return
 	}
 	c.Fail(what + "; a program with a ShardingManager needs `botnode config set worker_parts=manager`, and any other " +
@@ -121,11 +121,11 @@ func (c *WorkerCopy) refuseOtherShard(id Identify) {
 // streamClosed stops a copy that is getting events, since a worker has no session that it could resume. A copy that
 // doesn't get events yet goes on, and its library may simply connect again.
 func (c *WorkerCopy) streamClosed(s *Stream) {
-	if c.login.isLoggedOut() {
+	if c.life.login.isLoggedOut() {
 		return
 	}
 	if c.cursor.isFollowing() && c.addons.reportBeginsAndLogouts() {
-		c.login.noteClose(c.now()) // the add-on may yet say that the program has logged out on purpose
+		c.life.login.noteClose(c.now()) // the add-on may yet say that the program has logged out on purpose
 		return
 	}
 	c.connections.remove(s)

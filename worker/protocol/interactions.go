@@ -25,33 +25,10 @@ type Interaction struct {
 	// recordName is the name of the interaction's deferral record in the replicated state.
 	recordName string
 
-	// runner is the last copy at this node that has begun the interaction, or nil. The fields below are about that
-	// run.
-	runner *WorkerCopy
-	// expectsAnswer means that the run goes on, or has ended in a way after which the program may still answer.
-	expectsAnswer bool
-	// again means that another copy may have run the interaction before.
-	again bool
-	// answers counts the run's first answers that are on their way, or have succeeded.
-	answers int
-	// runBeganAt and runEndedAt are when the event began and was finished. runEndedAt is 0 while it runs.
-	runBeganAt, runEndedAt Time
-	// runWaitsForUser means that a listener has begun to wait for a user, and runHasThrown that one has thrown.
-	runWaitsForUser, runHasThrown bool
-	// mayBeDeadMenu means that the interaction is a click that gets a notice if no listener answers it.
-	mayBeDeadMenu bool
-
-	// mayHaveReachedDiscord means that some copy has sent a first answer, whatever became of it.
-	mayHaveReachedDiscord bool
-	// answered means that a first answer has succeeded at this node.
-	answered bool
-	// firstAnswer is the type of that answer. hasWebhookWrite is explained at NoteWebhookWrite.
-	firstAnswer     int
+	run    interactionRun
+	answer firstAnswer
+	// hasWebhookWrite is explained at NoteWebhookWrite.
 	hasWebhookWrite bool
-	// answerUpdatesMessage means that the last first answer edits the message that was clicked.
-	answerUpdatesMessage bool
-	// wasSentAhead means that the interaction is an autocompletion, which a copy has got before its turn.
-	wasSentAhead bool
 	// deferred means that this node has seen a deferral in the interaction's record.
 	deferred bool
 	// firstEarlyClickAt is when the first click came that had to wait for this interaction's listener; 0 if none has.
@@ -64,7 +41,7 @@ type Interaction struct {
 func (in *Interaction) WasDeferred() bool { return in.deferred }
 
 // Answered reports whether a first answer has succeeded at this node.
-func (in *Interaction) Answered() bool { return in.answered }
+func (in *Interaction) Answered() bool { return in.answer.stage == answerAccepted }
 
 // botInteractions are the recent interactions of a bot that has a worker, or a client key with fsm.RightDefer.
 type botInteractions struct {

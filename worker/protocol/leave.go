@@ -77,7 +77,7 @@ func (s *Supervisor) stepLeave(state *fsm.State) {
 	}
 	if l.isUrgent() {
 		for _, c := range s.copies {
-			c.askedToDrain = true
+			c.life.askedToDrain = true
 		}
 	}
 	hasOffer := slices.ContainsFunc(s.offerers, func(o *offerer) bool { return o.offer.id != 0 })

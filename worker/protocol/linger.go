@@ -34,6 +34,7 @@ const (
 
 // lingering is what a copy does after it has been replaced.
 type lingering struct {
+	component
 	state lingerState
 	// replacedAt is when the copy reached its drain limit.
 	replacedAt Time
@@ -82,65 +83,73 @@ func (l *lingering) timeIsUp(settings *link.Settings, inVoice bool, now Time) bo
 	return !staysForVoice && !l.replacedWithin(settings.LingerMS, now)
 }
 
-// beginLingering is called when the copy has got the last event that it owns. The copy lingers if it can and may.
-func (c *WorkerCopy) beginLingering(v *view) {
-	c.lingering.replacedAt = c.now()
+// beginIfAllowed is called when the copy has got the last event that it owns. The copy lingers if it can and may.
+func (l *lingering) beginIfAllowed(v *view) {
+	l.replacedAt = l.now()
 	// Only a cluster that knows fsm.DescribeCopy knows that a draining copy may linger.
-	isAllowed := c.settings.Overlap && v.state.Allows(fsm.KindDescribeCopy)
-	isAble := c.addons.reportEvents() && c.addons.allCanLinger()
+	isAllowed := l.settings.Overlap && v.state.Allows(fsm.KindDescribeCopy)
+	isAble := l.addons.reportEvents() && l.addons.allCanLinger()
 	// A program that has logged in again has missed clicks meanwhile, so its conversations are over.
-	if isAllowed && isAble && !c.lingering.hasBegun() && !c.mustNotLinger(v) {
-		c.lingering.begin(c.cursor.read)
-		c.addons.sendAll(c.host, link.OpLinger)
+	if isAllowed && isAble && !l.hasBegun() && !l.mustNotLinger(v) {
+		l.begin(l.cursor.read)
+		l.addons.sendAll(l.host, link.OpLinger)
 	}
 }
 
-// checkLingering ends the lingering when it is no longer allowed, and else records what the copy has open.
-func (c *WorkerCopy) checkLingering(v *view) {
-	if !c.lingering.isLingering() {
+// check ends the lingering when it is no longer allowed, and else records what the copy has open.
+func (l *lingering) check(v *view) {
+	if !l.isLingering() {
 		return
 	}
-	if c.mustNotLinger(v) {
-		c.lingering.end()
+	if l.mustNotLinger(v) {
+		l.end()
 		return
 	}
-	if open := c.describeConversations(); open != "" {
-		c.lingering.noteOpen(open, c.now())
-		c.status.since = c.now() // the drain timeout counts only from the end of the last conversation
+	if open := l.describeConversations(); open != "" {
+		l.noteOpen(open, l.now())
+		l.status.since = l.now() // the drain timeout counts only from the end of the last conversation
 	}
 }
 
 // staysForConversations reports whether the copy lingers, and has something open or has yet to say whether it has.
-func (c *WorkerCopy) staysForConversations() bool {
-	if !c.lingering.isLingering() {
+func (l *lingering) staysForConversations() bool {
+	if !l.isLingering() {
 		return false
 	}
-	_, allHaveReported := c.addons.conversations()
-	mayYetReport := !allHaveReported && c.drain().hasTimeLeft()
-	return mayYetReport || c.lingering.recentlyHadConversation(c.now())
+	_, allHaveReported := l.addons.conversations()
+	mayYetReport := !allHaveReported && l.copy.life.drain().hasTimeLeft()
+	return mayYetReport || l.recentlyHadConversation(l.now())
+}
+
+// goesOnWaitingForUsers reports whether a draining copy waits for the events that wait for users. A lingering copy
+// does, because it still gets the users' answers. A copy that could not linger, and whose successor is active, may use
+// the whole drain timeout.
+func (l *lingering) goesOnWaitingForUsers(v *view) bool {
+	couldNotLinger := !l.hasBegun() && v.hasActiveCopy()
+	return l.isLingering() || couldNotLinger
 }
 
 // mustNotLinger reports whether the copy has to stop even if it has open conversations.
-func (c *WorkerCopy) mustNotLinger(v *view) bool {
+func (l *lingering) mustNotLinger(v *view) bool {
 	// Dismissed means that an operator has ended the lingering, and Leaving that the supervisor or node is stopping.
 	clusterWantsItsEnd := v.me.Dismissed || v.me.Leaving
 	// page.lost means that the journal has dropped the copy's next event.
-	cannotRunEvents := c.login.isLoggedOut() || v.page.lost || c.IsBlocked()
-	if clusterWantsItsEnd || cannotRunEvents || c.isAskedToStop() || c.hasTooMuchMemory() {
+	cannotRunEvents := l.copy.life.login.isLoggedOut() || v.page.lost || l.copy.IsBlocked()
+	if clusterWantsItsEnd || cannotRunEvents || l.copy.life.isAskedToStop() || l.copy.autoRestart.hasTooMuchMemory() {
 		return true
 	}
-	inVoice := c.keepsVoice() && c.voice.countGuilds(c.now()) > 0
-	if c.lingering.timeIsUp(&c.settings, inVoice, c.now()) {
+	inVoice := l.copy.voice.keepsVoice() && l.copy.voice.countGuilds(l.now()) > 0
+	if l.timeIsUp(l.settings, inVoice, l.now()) {
 		return true
 	}
-	return c.countNewerLingeringCopies() >= maxLingering || !c.successorCanDelegate(v)
+	return l.countNewerLingeringCopies() >= maxLingering || !l.successorCanDelegate(v)
 }
 
 // countNewerLingeringCopies counts the copies that were replaced after this one, and stay for conversations.
-func (c *WorkerCopy) countNewerLingeringCopies() (n int) {
-	for _, other := range c.host.workers {
+func (l *lingering) countNewerLingeringCopies() (n int) {
+	for _, other := range l.host.workers {
 		stays := other.isServing() && other.lingering.staysFor != ""
-		if other.Ref == c.Ref && stays && other.lingering.replacedAt > c.lingering.replacedAt {
+		if other.Ref == l.Ref && stays && other.lingering.replacedAt > l.replacedAt {
 			n++
 		}
 	}
@@ -149,11 +158,11 @@ func (c *WorkerCopy) countNewerLingeringCopies() (n int) {
 
 // successorCanDelegate reports whether the copy's successor can run beside it, and can pass events to it. For that, the
 // successor needs an add-on, and has to run at the same node.
-func (c *WorkerCopy) successorCanDelegate(v *view) bool {
-	if c.anyOther(func(other *WorkerCopy) bool { return !other.addons.reportEvents() }) {
+func (l *lingering) successorCanDelegate(v *view) bool {
+	if l.copy.anyOther(func(other *WorkerCopy) bool { return !other.addons.reportEvents() }) {
 		return false
 	}
-	if c.isChild() && !v.hasActiveCopy() { // the new program may have other parts, which wait for this copy's end
+	if l.copy.isChild() && !v.hasActiveCopy() { // the new program may have other parts, which wait for this copy's end
 		return false
 	}
 	return !slices.ContainsFunc(v.consumer.Copies, func(other fsm.Copy) bool {
@@ -163,20 +172,20 @@ func (c *WorkerCopy) successorCanDelegate(v *view) bool {
 }
 
 // describeConversations says, in words for the status, what the copy has open; "" if nothing.
-func (c *WorkerCopy) describeConversations() string {
+func (l *lingering) describeConversations() string {
 	var open []string
 	count := func(n int, what string) {
 		if n > 0 {
 			open = append(open, plural.Of(n, what))
 		}
 	}
-	reported, _ := c.addons.conversations()
+	reported, _ := l.addons.conversations()
 	count(reported.waitsForUsers, "open conversation")
 	count(reported.timers, "timer")
-	if c.keepsVoice() {
-		count(c.voice.countGuilds(c.now()), "voice connection")
+	if l.copy.voice.keepsVoice() {
+		count(l.copy.voice.countGuilds(l.now()), "voice connection")
 	}
-	if c.menus.mayBeInUse(c.now()) {
+	if l.copy.interactions.menus.mayBeInUse(l.now()) {
 		open = append(open, "recent buttons, menus or forms")
 	}
 	return strings.Join(open, ", ")

@@ -26,7 +26,7 @@ func (r *rig) linger(t *testing.T) {
 	r.runReading(next, time.Second)
 	old.Handle(nil, link.Message{Op: link.OpOpen, Waits: 1})
 	r.runReading(old, time.Minute)
-	if !old.staysForConversations() {
+	if !old.lingering.staysForConversations() {
 		t.Fatal("the old copy doesn't linger")
 	}
 }

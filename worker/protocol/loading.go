@@ -21,23 +21,23 @@ func (l *loading) set(inProgress bool, now Time) {
 }
 
 // isLoading reports whether events have to wait for the program's loading now. The bot's owner can switch that off.
-func (c *WorkerCopy) isLoading() bool {
-	return c.settings.LoadTimeoutMS > 0 && c.connections.anyIsLoading()
+func (l *lifecycle) isLoading() bool {
+	return l.settings.LoadTimeoutMS > 0 && l.connections.anyIsLoading()
 }
 
 // checkLoading ends the wait for the program when its time is up. It also ends the wait if the program may be waiting
 // for a voice connection, which it gets only after it has taken over.
-func (c *WorkerCopy) checkLoading() {
-	if !c.isLoading() {
+func (l *lifecycle) checkLoading() {
+	if !l.isLoading() {
 		return
 	}
-	waitsForVoice := !c.status.hasServed && c.voice.joinIsOverdue(c.now())
-	for _, s := range c.connections.streams {
+	waitsForVoice := !l.status.hasServed && l.copy.voice.joinIsOverdue(l.now())
+	for _, s := range l.connections.streams {
 		if !s.loading.inProgress {
 			continue
 		}
-		if waitsForVoice || c.host.due(s.loading.beganAt+millis(c.settings.LoadTimeoutMS)) {
-			s.loading.set(false, c.now())
+		if waitsForVoice || l.host.due(s.loading.beganAt+millis(l.settings.LoadTimeoutMS)) {
+			s.loading.set(false, l.now())
 		}
 	}
 }

@@ -64,80 +64,80 @@ func (l *login) mayEnd(hasServedLongEnough bool) bool {
 }
 
 // handleLogout takes the link.OpQuit of one process.
-func (c *WorkerCopy) handleLogout(from *addonLink, m link.Message) {
+func (l *lifecycle) handleLogout(from *addonLink, m link.Message) {
 	for _, pos := range m.Events { // the events that the add-on reports as finished with the logout
-		if e := c.events.runningAt(pos); e == nil || pos == m.Event || e.rerun.waitsForUser {
-			c.finish(pos, 0)
-		} else if c.events.finish(pos, c.now()) != nil {
-			c.login.unfinished = append(c.login.unfinished, e)
+		if e := l.events.runningAt(pos); e == nil || pos == m.Event || e.rerun.waitsForUser {
+			l.copy.delivery.finish(pos, 0)
+		} else if l.events.finish(pos, l.now()) != nil {
+			l.login.unfinished = append(l.login.unfinished, e)
 		}
 	}
 	if from.loggedOut {
 		return
 	}
-	before := c.login
+	before := l.login
 	from.loggedOut = true
-	c.login.logOut(m.Event != 0)
-	c.reports.progressIsAwaited = true // the cluster is told at once which events are finished
-	if !c.isServing() {
+	l.login.logOut(m.Event != 0)
+	l.reports.progressIsAwaited = true // the cluster is told at once which events are finished
+	if !l.isServing() {
 		return
 	}
-	othersAreLoggedIn := c.addons.anyLink(func(l *addonLink) bool { return !l.loggedOut })
+	othersAreLoggedIn := l.addons.anyLink(func(other *addonLink) bool { return !other.loggedOut })
 	switch {
 	case !othersAreLoggedIn:
-		c.awaitNextLogin()
-	case c.cursor.isFollowing() && c.mayEndAfterLogout(): // the copy gets events, and its end would be no crash
-		c.drainOtherProcesses(from)
+		l.awaitNextLogin()
+	case l.cursor.isFollowing() && l.mayEndAfterLogout(): // the copy gets events, and its end would be no crash
+		l.drainOtherProcesses(from)
 	default: // this logout is ignored, so its closed connection counts as any other
 		from.loggedOut = false
-		c.login = before
+		l.login = before
 	}
 }
 
 // awaitNextLogin ends all connections. The events that were sent on them and are not finished have not begun, and are
 // left to the next login or the next copy.
-func (c *WorkerCopy) awaitNextLogin() {
-	c.connections.endAll()
-	c.events.holdThoseOfEndedStreams()
-	c.connections.streams = nil
-	c.cursor.unset()
-	c.startup.beganAt = c.now()
+func (l *lifecycle) awaitNextLogin() {
+	l.connections.endAll()
+	l.events.holdThoseOfEndedStreams()
+	l.connections.streams = nil
+	l.cursor.unset()
+	l.startup.beganAt = l.now()
 }
 
 // drainOtherProcesses ends the connections of the process that has logged out. All processes of a copy share one
 // cursor, so the others can't go on without it: they finish their events, and then the copy stops.
-func (c *WorkerCopy) drainOtherProcesses(loggedOut *addonLink) {
-	c.endConnectionsOf(loggedOut)
-	c.askedToDrain = true
-	c.cursor.takesNoMore = true
+func (l *lifecycle) drainOtherProcesses(loggedOut *addonLink) {
+	l.endConnectionsOf(loggedOut)
+	l.askedToDrain = true
+	l.cursor.takesNoMore = true
 }
 
 // endConnectionsOf ends the connections of one process, and leaves its unfinished events to the next copy.
-func (c *WorkerCopy) endConnectionsOf(process *addonLink) {
-	for _, s := range c.connections.streams {
+func (l *lifecycle) endConnectionsOf(process *addonLink) {
+	for _, s := range l.connections.streams {
 		if s.link == process {
 			s.end()
 		}
 	}
-	c.events.holdThoseOfEndedStreams()
+	l.events.holdThoseOfEndedStreams()
 }
 
-func (c *WorkerCopy) mayEndAfterLogout() bool {
-	return c.login.mayEnd(c.status.hasServedFor(healthyAfter, c.now()))
+func (l *lifecycle) mayEndAfterLogout() bool {
+	return l.login.mayEnd(l.status.hasServedFor(healthyAfter, l.now()))
 }
 
 // exitedOnPurpose reports whether the copy's processes have ended after a logout, in a way that is no crash. If an
 // event's listener has logged out, as a restart command does, any exit code will do. Otherwise the code has to be 0.
-func (c *WorkerCopy) exitedOnPurpose() bool {
-	if !c.processes.haveEnded() || !c.mayEndAfterLogout() {
+func (l *lifecycle) exitedOnPurpose() bool {
+	if !l.processes.haveEnded() || !l.mayEndAfterLogout() {
 		return false
 	}
-	return c.login.state == loggedOutByEvent || c.processes.exit.withZero
+	return l.login.state == loggedOutByEvent || l.processes.exit.withZero
 }
 
 // checkUnexplainedClose stops a copy whose gateway connection has closed, once no logout can explain that any more.
-func (c *WorkerCopy) checkUnexplainedClose() {
-	if c.login.hasUnexplainedClose() && c.host.due(c.login.closedAt+logoutWait) {
-		c.halt(causeDisconnected, whyDisconnected)
+func (l *lifecycle) checkUnexplainedClose() {
+	if l.login.hasUnexplainedClose() && l.host.due(l.login.closedAt+logoutWait) {
+		l.halt(causeDisconnected, whyDisconnected)
 	}
 }

@@ -63,7 +63,7 @@ func (m *menus) lastWrite(in *Interaction) uint64 {
 }
 
 // WroteMessage records that the copy has sent or edited a message with components.
-func (c *WorkerCopy) WroteMessage(id discord.Snowflake) { c.wrote(menu{id: id}) }
+func (c *WorkerCopy) WroteMessage(id discord.Snowflake) { c.interactions.wrote(menu{id: id}) }
 
 // WroteAnswer records that the copy has given an interaction a first answer that has components, or is a form.
 // Discord's response to a first answer may name no message, so the menu is known by the interaction. kind is the
@@ -72,17 +72,17 @@ func (c *WorkerCopy) WroteAnswer(in *Interaction, kind int, customID string) {
 	c.NoteMenuUse()
 	switch kind {
 	case deferral.Message:
-		c.wrote(menu{id: in.ID})
+		c.interactions.wrote(menu{id: in.ID})
 	case deferral.Update:
-		c.wrote(menu{id: in.Source})
+		c.interactions.wrote(menu{id: in.Source})
 	case deferral.Modal:
-		c.wrote(menu{id: in.User, modal: customID})
+		c.interactions.wrote(menu{id: in.User, modal: customID})
 	}
 }
 
-func (c *WorkerCopy) wrote(m menu) {
+func (r *interactionRuns) wrote(m menu) {
 	if m.id != 0 {
-		c.host.menuWrites++
-		c.menus.noteWrite(m, c.host.menuWrites, c.now())
+		r.host.menuWrites++
+		r.menus.noteWrite(m, r.host.menuWrites, r.now())
 	}
 }

@@ -18,7 +18,7 @@ func (c *WorkerCopy) AddLink(conn Conn, hello link.Message) bool {
 	if hasAllShards := len(hello.Shards) == len(c.Shards.IDs); hasAllShards {
 		c.addons.maxMessages = hello.MaxMessages
 	}
-	c.processes.noteContact()
+	c.life.processes.noteContact()
 	welcome := link.Message{
 		Op: link.OpWelcome, Standby: c.isWaitingStandby(), TimeoutMS: c.settings.EventTimeoutMS,
 		LoadTimeoutMS: c.settings.LoadTimeoutMS, Process: hello.Process, KeepsOutput: c.host.KeepsOutput,
@@ -39,16 +39,16 @@ func (c *WorkerCopy) DropLink(conn Conn) {
 	dropped := c.addons.link(conn)
 	c.addons.remove(conn)
 	if c.isChild() {
-		c.childLinkEnded()
+		c.family.childLinkEnded()
 		return
 	}
 	if !c.cursor.isFollowing() || dropped.loggedOut {
 		return
 	}
-	if c.login.isLoggedOut() {
+	if c.life.login.isLoggedOut() {
 		// Another process has logged out, so the copy is ending anyway. The process of this link finishes no more
 		// events.
-		c.endConnectionsOf(dropped)
+		c.life.endConnectionsOf(dropped)
 		return
 	}
 	c.halt(causeDisconnected, "one of the worker's processes exited")
@@ -62,20 +62,20 @@ func (c *WorkerCopy) Handle(conn Conn, m link.Message) {
 	case link.OpDone:
 		c.handleDone(m)
 	case link.OpBegan, link.OpFinal:
-		c.handleRunReport(m)
+		c.delivery.handleRunReport(m)
 	case link.OpKeyed:
 		c.addons.programUsesKeys = true
 	case link.OpError:
-		c.handleRunReport(m)
+		c.delivery.handleRunReport(m)
 		c.canary.noteError(m.Event)
 	case link.OpCaught:
 		c.canary.noteError(m.Event)
 	case link.OpEnded:
 		c.family.lastWords = exitOf(&m)
 	case link.OpQuit:
-		c.handleLogout(c.addons.link(conn), m)
+		c.life.handleLogout(c.addons.link(conn), m)
 	case link.OpIdle:
-		c.pace.noteIdle(m.Events)
+		c.delivery.pace.noteIdle(m.Events)
 	case link.OpUsed:
 		c.noteUse()
 	case link.OpFinding, link.OpHazard:
@@ -113,16 +113,16 @@ func (c *WorkerCopy) handleDone(m link.Message) {
 		timeout = millis(c.settings.EventTimeoutMS)
 	}
 	for _, pos := range m.Events {
-		c.finish(pos, timeout)
+		c.delivery.finish(pos, timeout)
 	}
 	c.reports.progressChanged = true
 }
 
 // handleSIGTERM has the copy drain. The process gets its signal when the copy's events have passed to the next copy.
 func (c *WorkerCopy) handleSIGTERM(from *addonLink) {
-	c.processes.gotSIGTERM = true
+	c.life.processes.gotSIGTERM = true
 	from.awaitsLeft = true // the add-on keeps the signal from its program until it gets link.OpLeft
 	if c.shutdown.phase >= exiting {
-		c.releaseSIGTERMs()
+		c.life.releaseSIGTERMs()
 	}
 }

@@ -36,7 +36,7 @@ func (list *botInteractions) watchDueNotices(b *fsm.Bot) {
 func (d deferrer) followNotice(in *Interaction, r deferral.Record, age time.Duration, ownChange deferral.Record) {
 	isClaimedByOther := r.NoticeStage == deferral.NoticeClaimed && ownChange.NoticeStage != deferral.NoticeClaimed
 	switch {
-	case r.Type == 0 && !r.Answered && !in.answered && age < answerWindow:
+	case r.Type == 0 && !r.Answered && !in.Answered() && age < answerWindow:
 		d.proposeRecord(in, withDeferralForNotice(in, r))
 	case r.Type != 0 && r.Outcome == deferral.Unsent:
 		d.sendDeferral(in, age, ownChange.Rev)
@@ -61,36 +61,36 @@ func withDeferralForNotice(in *Interaction, r deferral.Record) deferral.Record {
 
 // watchForDeadMenu is called when the copy begins an interaction. The node can't know which message a collector serves.
 // So a menu counts as dead if its message is older than the copy, and no listener answers a click on it.
-func (c *WorkerCopy) watchForDeadMenu(v *view, in *Interaction) {
-	at := c.host.at
-	tookOverAt := at.Wall - (at.Now - c.status.tookOverAt).Milliseconds()
-	isOld := in.Source != 0 && in.Source.Time().UnixMilli() < tookOverAt && c.menus.lastWrite(in) == 0
-	in.mayBeDeadMenu = in.Kind == origin.Component && isOld && v.bot.Config.NoticeText(deferral.DeadMenu) != ""
-	if in.mayBeDeadMenu {
-		c.host.interactionsOf(in.Bot).startWatching(in)
+func (r *interactionRuns) watchForDeadMenu(v *view, in *Interaction) {
+	at := r.host.at
+	tookOverAt := at.Wall - (at.Now - r.status.tookOverAt).Milliseconds()
+	isOld := in.Source != 0 && in.Source.Time().UnixMilli() < tookOverAt && r.menus.lastWrite(in) == 0
+	in.run.mayBeDeadMenu = in.Kind == origin.Component && isOld && v.bot.Config.NoticeText(deferral.DeadMenu) != ""
+	if in.run.mayBeDeadMenu {
+		r.host.interactionsOf(in.Bot).startWatching(in)
 	}
 }
 
 // awaitsMenuVerdict reports whether a click on an old menu has no answer so far, and can still get the notice.
 func (in *Interaction) awaitsMenuVerdict(r *deferral.Record, age time.Duration) bool {
-	if !in.mayBeDeadMenu || !in.runner.isServing() {
+	if !in.run.mayBeDeadMenu || !in.run.copy.isServing() {
 		return false
 	}
-	isSettled := in.answered || r.Answered || r.Notice != deferral.NoNotice
+	isSettled := in.Answered() || r.Answered || r.Notice != deferral.NoNotice
 	canBeAnswered := r.MayBeDeferred() || (r.Type == 0 && age < answerWindow)
 	return canBeAnswered && !isSettled
 }
 
 // isDeadMenu reports whether the listeners of a click on an old menu have ended, and the time for an answer is up.
 func (d deferrer) isDeadMenu(in *Interaction, r *deferral.Record, age time.Duration) bool {
-	if !in.awaitsMenuVerdict(r, age) || in.runEndedAt == 0 || in.answers > 0 {
+	if !in.awaitsMenuVerdict(r, age) || !in.run.hasEnded() || in.run.answers > 0 {
 		return false
 	}
 	if r.Type == 0 {
 		return d.deferralIsDue(in, age, deferral.Latest, beatEvery)
 	}
 	// Work that no listener awaits gets as much time as it has after a click that didn't wait for a restart.
-	return r.Outcome != deferral.Unsent && d.host.due(in.runBeganAt+deferral.Latest)
+	return r.Outcome != deferral.Unsent && d.host.due(in.run.beganAt+deferral.Latest)
 }
 
 func (d deferrer) proposeDeadMenu(in *Interaction, r deferral.Record) {

@@ -247,7 +247,7 @@ func (s *Supervisor) hasRoomForAStart() bool {
 	}
 	loading := 0
 	for _, c := range s.copies {
-		if !c.processes.haveMadeContact() && !s.host.due(c.startup.beganAt+longestCodeLoad) {
+		if !c.life.processes.haveMadeContact() && !s.host.due(c.life.startup.beganAt+longestCodeLoad) {
 			loading++
 		}
 	}
@@ -289,7 +289,7 @@ func (s *Supervisor) withdraw() {
 	}
 	lost := exit{description: "lost the connection to the botnode process that supervises the worker"}
 	for _, c := range s.copies {
-		c.processesExited(lost, causeOutside)
+		c.life.processesExited(lost, causeOutside)
 	}
 	s.linkState = linkOver
 }

@@ -38,21 +38,21 @@ func (o *offerer) reportHazard(state *fsm.State, record *fsm.Copy) (recorded boo
 }
 
 // noteServingPredecessor records whether another copy serves, or is stopping, while this one has not taken over.
-func (c *WorkerCopy) noteServingPredecessor(state *fsm.State) {
-	if c.status.hasServed || c.startup.sawPredecessorServe {
+func (l *lifecycle) noteServingPredecessor(state *fsm.State) {
+	if l.status.hasServed || l.startup.sawPredecessorServe {
 		return
 	}
-	c.startup.sawPredecessorServe = slices.ContainsFunc(consumerOf(state, c.Ref).Copies, func(other fsm.Copy) bool {
-		return other.ID != c.ID && other.State >= fsm.CopyActive
+	l.startup.sawPredecessorServe = slices.ContainsFunc(consumerOf(state, l.Ref).Copies, func(other fsm.Copy) bool {
+		return other.ID != l.ID && other.State >= fsm.CopyActive
 	})
 }
 
 // mustNotSave reports whether the copy has to be killed instead of being asked to end, so that its program saves
 // nothing. Many programs save their data when they end. A copy that has only waited while another copy served would
 // overwrite the other copy's data with the older data that it loaded at its start.
-func (c *WorkerCopy) mustNotSave() bool {
-	if c.isChild() {
-		return c.family.parent.mustNotSave()
+func (l *lifecycle) mustNotSave() bool {
+	if l.copy.isChild() {
+		return l.copy.family.parent.life.mustNotSave()
 	}
-	return c.startup.sawPredecessorServe && !c.status.hasServed && !c.settings.Overlap
+	return l.startup.sawPredecessorServe && !l.status.hasServed && !l.settings.Overlap
 }

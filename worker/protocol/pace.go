@@ -47,25 +47,25 @@ func (p *pace) isReplaying() bool { return p.isCatchingUp() && !p.clock.hasReach
 func (p *pace) isOverloaded() bool { return p.isCatchingUp() && p.clock.hasReachedPresent }
 
 // isDueInPace reports whether the pace lets an event begin now.
-func (c *WorkerCopy) isDueInPace(e *Event) bool {
-	if !c.settings.Pace {
+func (d *delivery) isDueInPace(e *Event) bool {
+	if !d.settings.Pace {
 		return true
 	}
-	p := &c.pace
+	p := &d.pace
 	sentAt := millis(p.sentAt(e.Entry))
 	// A standby takes over so quickly that the events which have waited for it are still in time.
-	waitedForStart := c.status.cameBeforeTakeover(e.Pos) && !c.Standby
-	isLate := waitedForStart || millis(c.host.at.Wall)-sentAt >= lateAfter
+	waitedForStart := d.status.cameBeforeTakeover(e.Pos) && !d.copy.Standby
+	isLate := waitedForStart || millis(d.host.at.Wall)-sentAt >= lateAfter
 	if !p.isCatchingUp() && !isLate {
 		return true
 	}
 	// The first events of a replay may have no time in their ids, so only a later one may tell where the replay begins.
 	if !p.isCatchingUp() || sentAt <= p.clock.start-lateAfter {
-		p.startClock(sentAt, c.host.at)
+		p.startClock(sentAt, d.host.at)
 	}
-	c.advanceClock()
+	d.advanceClock()
 	p.clock.turnTo(e.Shard, sentAt)
-	return c.host.due(p.clock.dueAt(e.Shard, sentAt))
+	return d.host.due(p.clock.dueAt(e.Shard, sentAt))
 }
 
 func (p *pace) startClock(start unixTime, at Moment) {
@@ -76,30 +76,30 @@ func (p *pace) startClock(start unixTime, at Moment) {
 	}
 }
 
-func (c *WorkerCopy) advanceClock() { c.pace.clock.advance(c.host.at, c.addons.reportEvents()) }
+func (d *delivery) advanceClock() { d.pace.clock.advance(d.host.at, d.addons.reportEvents()) }
 
 // beginPaced records that an event begins.
-func (c *WorkerCopy) beginPaced(e *Event) {
-	if c.pace.isReplaying() {
-		c.pace.clock.noteBegun(e.Pos, c.now())
+func (d *delivery) beginPaced(e *Event) {
+	if d.pace.isReplaying() {
+		d.pace.clock.noteBegun(e.Pos, d.now())
 		e.stream.order(orders{Pace: []uint64{e.Pos}}) // the add-on is to report when the event has no work left
 	}
 }
 
 // noteOverload is called when the program takes no more events for now. If it was in time until then, the events that
 // get late aren't paced: under a plain supervisor, the program would get them as fast as it can read them.
-func (c *WorkerCopy) noteOverload() {
-	hasPassedItsStart := c.status.hasServed && c.cursor.read >= c.status.takeoverPos && !c.isLoading()
-	if c.settings.Pace && hasPassedItsStart && !c.pace.isCatchingUp() {
-		c.pace.clock = newClockAtPresent()
+func (d *delivery) noteOverload() {
+	hasPassedItsStart := d.status.hasServed && d.cursor.read >= d.status.takeoverPos && !d.copy.life.isLoading()
+	if d.settings.Pace && hasPassedItsStart && !d.pace.isCatchingUp() {
+		d.pace.clock = newClockAtPresent()
 	}
 }
 
 // hasEnoughToRead reports whether an overloaded program has events left that it hasn't begun. The others wait at the
 // node, so that the status can tell how far behind the bot is.
-func (c *WorkerCopy) hasEnoughToRead() bool {
-	all := c.events.all
-	if !c.pace.isOverloaded() || len(all) < mostUnbegun {
+func (d *delivery) hasEnoughToRead() bool {
+	all := d.events.all
+	if !d.pace.isOverloaded() || len(all) < mostUnbegun {
 		return false
 	}
 	e := all[len(all)-mostUnbegun]
@@ -107,20 +107,20 @@ func (c *WorkerCopy) hasEnoughToRead() bool {
 }
 
 // endCatchUp is called when no event waits. The catch-up ends then, unless one of its events may still be at work.
-func (c *WorkerCopy) endCatchUp() {
-	if !c.pace.isCatchingUp() {
+func (d *delivery) endCatchUp() {
+	if !d.pace.isCatchingUp() {
 		return
 	}
-	c.advanceClock()
-	if c.pace.clock.isNeedless() {
-		c.pace.clock = nil
+	d.advanceClock()
+	if d.pace.clock.isNeedless() {
+		d.pace.clock = nil
 	}
 }
 
 // NoteRateLimit records that one of the copy's requests has used up a rate limit, which resets after some time.
 func (c *WorkerCopy) NoteRateLimit(resetAfter time.Duration) {
-	if c.pace.isCatchingUp() {
-		c.pace.clock.noteRateLimit(resetAfter, c.now())
+	if c.delivery.pace.isCatchingUp() {
+		c.delivery.pace.clock.noteRateLimit(resetAfter, c.now())
 	}
 }
 

@@ -134,7 +134,7 @@ func TestBacklogIsCaughtUpWith(t *testing.T) {
 			}
 			t.Logf("caught up after %v", r.now-back)
 			p.pass(2 * longestWork)
-			if p.copy.pace.isCatchingUp() {
+			if p.copy.delivery.pace.isCatchingUp() {
 				t.Error("the catch-up doesn't end")
 			}
 		})
@@ -165,7 +165,7 @@ func TestOverloadedProgramIsKeptAFewEventsAhead(t *testing.T) {
 	r := newOutage(link.Settings{Pace: true, Reruns: link.RerunsNever})
 	r.addonConfirms = true
 	p := r.login(link.Message{}, time.Minute)
-	p.copy.noteOverload()
+	p.copy.delivery.noteOverload()
 	for range 100 {
 		r.say()
 	}
@@ -241,11 +241,11 @@ func paceEntries(outage time.Duration, entries func(firstSentAt int64) []*fsm.En
 	for _, entry := range entries(first) {
 		e := &Event{Entry: entry, stream: &Stream{}}
 		r.at.Now = r.now
-		for !c.isDueInPace(e) {
+		for !c.delivery.isDueInPace(e) {
 			r.now += ms
 			r.at.Now, r.at.Wall = r.now, r.wall()
 		}
-		c.beginPaced(e)
+		c.delivery.beginPaced(e)
 		began = append(began, r.now-back)
 	}
 	return began

@@ -56,31 +56,31 @@ func (p *probe) next(now Time, answered bool, limit time.Duration) probeStep {
 }
 
 // checkBlocked pings a program that lingers or has a slow event, and acts if the program doesn't answer.
-func (c *WorkerCopy) checkBlocked(v *view) {
-	if !c.cursor.isFollowing() {
+func (l *lifecycle) checkBlocked(v *view) {
+	if !l.cursor.isFollowing() {
 		return
 	}
-	now := c.now()
+	now := l.now()
 	// While the node isn't fresh, that is, not in contact with its cluster and up to date, the supervisor pauses the
 	// program. The program can't answer then, so that time doesn't count.
-	if !c.supervisor.isFresh(c.host.at) {
-		c.probe.sentAt = now
+	if !l.supervisor.isFresh(l.host.at) {
+		l.probe.sentAt = now
 		return
 	}
-	waited := now - c.probe.sentAt
-	limit := max(millis(c.settings.EventTimeoutMS), hungAfter)
-	switch c.probe.next(now, c.connections.allHaveAnswered(c.probe.ping), limit) {
+	waited := now - l.probe.sentAt
+	limit := max(millis(l.settings.EventTimeoutMS), hungAfter)
+	switch l.probe.next(now, l.connections.allHaveAnswered(l.probe.ping), limit) {
 	case probeMaySendPing:
 		isSlow := func(e *Event) bool { return now-e.begunAt >= youngFor }
-		if c.lingering.isLingering() || c.events.anyRunning(isSlow) {
-			c.probe = probe{ping: c.connections.sendPing(), sentAt: now}
+		if l.copy.lingering.isLingering() || l.events.anyRunning(isSlow) {
+			l.probe = probe{ping: l.connections.sendPing(), sentAt: now}
 		}
 	case probeReportBlocked:
-		c.probe.foundBlocked = true
-		c.host.emit(Blocked{Copy: c.ID, For: waited})
+		l.probe.foundBlocked = true
+		l.host.emit(Blocked{Copy: l.ID, For: waited})
 	case probeGiveUp:
-		if c.endOfBlockedCopyHelps(v) {
-			c.giveUp(fmt.Sprintf("the program was blocked for %v, and read no event; "+
+		if l.endOfBlockedCopyHelps(v) {
+			l.giveUp(fmt.Sprintf("the program was blocked for %v, and read no event; "+
 				"if it needs that long, raise the limit with `botnode config set worker_event_timeout=DURATION`",
 				waited.Round(time.Second)))
 		}
@@ -90,24 +90,24 @@ func (c *WorkerCopy) checkBlocked(v *view) {
 // endOfBlockedCopyHelps reports whether a standby or an earlier release could serve instead, or whether the blocked
 // process holds up others, which share the copy's cursor. Any other program is left to finish its work, as under a
 // plain supervisor.
-func (c *WorkerCopy) endOfBlockedCopyHelps(v *view) bool {
+func (l *lifecycle) endOfBlockedCopyHelps(v *view) bool {
 	hasStandby := slices.ContainsFunc(v.consumer.Copies, func(cp fsm.Copy) bool {
 		return cp.Standby && cp.State == fsm.CopyReady
 	})
-	return hasStandby || c.hasFallback(v) || len(c.addons.links) > 1
+	return hasStandby || l.hasFallback(v) || len(l.addons.links) > 1
 }
 
 // hasFallback reports whether the copy's release is on trial, and an earlier one could take its place.
-func (c *WorkerCopy) hasFallback(v *view) bool {
-	return v.bot.Releases.OnTrial(c.Release) && v.bot.NoFallback(v.state.Rules) == ""
+func (l *lifecycle) hasFallback(v *view) bool {
+	return v.bot.Releases.OnTrial(l.copy.Release) && v.bot.NoFallback(v.state.Rules) == ""
 }
 
 // IsBlocked reports whether the program was found blocked, and has not answered since.
 func (c *WorkerCopy) IsBlocked() bool {
-	return c.probe.foundBlocked && !c.connections.allHaveAnswered(c.probe.ping)
+	return c.life.probe.foundBlocked && !c.connections.allHaveAnswered(c.life.probe.ping)
 }
 
 // hasStoppedReading reports whether the program has left a ping unanswered for a second.
-func (c *WorkerCopy) hasStoppedReading() bool {
-	return c.now()-c.probe.sentAt >= youngFor && !c.connections.allHaveAnswered(c.probe.ping)
+func (l *lifecycle) hasStoppedReading() bool {
+	return l.now()-l.probe.sentAt >= youngFor && !l.connections.allHaveAnswered(l.probe.ping)
 }

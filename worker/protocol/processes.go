@@ -7,6 +7,20 @@ import (
 	"github.com/botnode/botnode/worker/link"
 )
 
+// lifecycle takes a copy's program from its start, through its login and its drain, to its end.
+type lifecycle struct {
+	component
+	processes processes
+	startup   startup
+	login     login
+	probe     probe
+	verdict   verdict
+	// askedToDrain means that the copy has to drain and stop, without waiting for a successor.
+	askedToDrain bool
+	// drainedAt is since when a draining copy has had no event to wait for; 0 while it has.
+	drainedAt Time
+}
+
 // processState is what the node knows of the processes of a worker's copy. It only rises.
 type processState uint8
 
@@ -74,10 +88,10 @@ func explainNoContact(description string) string {
 }
 
 // processesExited stops a copy of which no process is left.
-func (c *WorkerCopy) processesExited(e exit, cause stopCause) {
-	if c.processes.haveEnded() {
+func (l *lifecycle) processesExited(e exit, cause stopCause) {
+	if l.processes.haveEnded() {
 		return
 	}
-	c.processes.noteExit(e, cause)
-	c.halt(cause, c.processes.exit.description)
+	l.processes.noteExit(e, cause)
+	l.halt(cause, l.processes.exit.description)
 }

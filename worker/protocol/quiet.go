@@ -105,7 +105,7 @@ func (c *WorkerCopy) checkQuietWait(v *view) {
 	}
 	longest := longestQuietWait(recorded.Limit, &c.settings)
 	w.begin(recorded.Version, c.now(), longest)
-	if c.memoryCannotWait() {
+	if c.autoRestart.memoryCannotWait() {
 		w.deadline = c.now()
 	}
 	voiceGuilds := c.voice.countGuilds(c.now())

@@ -41,7 +41,7 @@ func (c *WorkerCopy) NoteDiscordFailure() {
 // Admit is called when a request arrives. pos is the position of the event that the request names. Admit returns that
 // event, or nil if the copy doesn't run it. It refuses the request of an event if the copy has begun to stop.
 func (c *WorkerCopy) Admit(pos uint64) (*Event, error) {
-	c.processes.noteContact()
+	c.life.processes.noteContact()
 	c.requests.underWay++
 	c.lingering.busyAt = c.now()
 	e := c.events.runningAt(pos)

@@ -61,8 +61,8 @@ func (e *Event) hasBegun() bool {
 }
 
 // handleRunReport takes a link.OpBegan, link.OpFinal or link.OpError.
-func (c *WorkerCopy) handleRunReport(m link.Message) {
-	e := c.events.runningAt(m.Event)
+func (d *delivery) handleRunReport(m link.Message) {
+	e := d.events.runningAt(m.Event)
 	// A refused event is one whose request the node has turned down because the copy stops. The error that follows is
 	// caused by botnode, not by the event, so the event has to run again.
 	if e == nil || e.refused {
@@ -70,26 +70,26 @@ func (c *WorkerCopy) handleRunReport(m link.Message) {
 	}
 	if m.Op == link.OpBegan {
 		e.rerun.raise(runBegun)
-		if c.rerunPolicy().isLastRun(e) {
-			c.reports.progressIsAwaited = true
-			c.host.emit(StepSoon{})
-		} else if e.Pos == c.allowance.awaitedBeginning || c.pace.isOverloaded() {
-			c.host.emit(StepSoon{})
+		if d.rerunPolicy().isLastRun(e) {
+			d.reports.progressIsAwaited = true
+			d.host.emit(StepSoon{})
+		} else if e.Pos == d.allowance.awaitedBeginning || d.pace.isOverloaded() {
+			d.host.emit(StepSoon{})
 		}
 		return
 	}
-	c.reports.progressChanged = true
+	d.reports.progressChanged = true
 	e.rerun.raise(runFinal)
 	e.rerun.waitsForUser = m.Op == link.OpFinal && !m.Exits
-	if e.interaction != nil && e.rerun.waitsForUser {
-		e.interaction.runWaitsForUser = true
+	if e.interaction != nil && e.interaction.run.stage == listenersRun && e.rerun.waitsForUser {
+		e.interaction.run.stage = waitsForUser
 	}
 	// With reruns, an event that crashes a newly deployed release is to run again: see isLastRun.
-	crashesOnTrial := m.Exits && c.trial.rerunsCause && !c.runsEventsOnce()
-	reportsAtOnce := m.Op == link.OpFinal && !c.settings.KeepFinal && !crashesOnTrial
+	crashesOnTrial := m.Exits && d.copy.trial.rerunsCause && !d.copy.runsEventsOnce()
+	reportsAtOnce := m.Op == link.OpFinal && !d.settings.KeepFinal && !crashesOnTrial
 	if reportsAtOnce && e.rerun.stage != runFinalAndReported {
 		e.rerun.raise(runFinalAndReported)
-		c.reports.progressIsAwaited = true
+		d.reports.progressIsAwaited = true
 	}
 }
 
@@ -107,20 +107,20 @@ const rerunsKeptFor = 10 * time.Second
 // unlistLongRuns makes room in a copy that has the most open events that it may report. Listeners that wait, for a user
 // or in a sleep, would otherwise keep an idle program from getting events. Their events are reported as finished. So
 // they don't run again after a crash, and aren't counted as interrupted if the node is lost.
-func (c *WorkerCopy) unlistLongRuns() {
-	if !c.events.isFull() {
+func (d *delivery) unlistLongRuns() {
+	if !d.events.isFull() {
 		return
 	}
-	policy := c.rerunPolicy()
-	for _, e := range c.events.all {
+	policy := d.rerunPolicy()
+	for _, e := range d.events.all {
 		keptFor := rerunsKeptFor
 		if policy.runsEventsOnce || policy.isLastRun(e) {
 			keptFor = youngFor
 		}
-		if e.isRunning() && e.hasBegun() && !e.isUnlisted && c.now()-e.begunAt >= keptFor {
+		if e.isRunning() && e.hasBegun() && !e.isUnlisted && d.now()-e.begunAt >= keptFor {
 			e.isUnlisted = true
-			c.events.unlisted++
-			c.reports.progressChanged = true
+			d.events.unlisted++
+			d.reports.progressChanged = true
 		}
 	}
 }
@@ -132,13 +132,13 @@ func (c *WorkerCopy) RerunsBecauseOfKeys() bool {
 
 // countDoubtfulAsBegun is called when a copy that stops has had time for its last reports. If its events run only once,
 // each event that it was sent counts as begun, unless it is certain that the add-on would have confirmed that.
-func (c *WorkerCopy) countDoubtfulAsBegun() {
-	if !c.runsEventsOnce() {
+func (d *delivery) countDoubtfulAsBegun() {
+	if !d.copy.runsEventsOnce() {
 		return
 	}
-	for _, e := range c.events.all {
+	for _, e := range d.events.all {
 		// A process that lives on may still begin the event. Between machines, a last message may have been lost.
-		hasSaidAll := e.stream.link != nil && e.stream.link.wasReadToItsEnd && !c.supervisor.isRemote()
+		hasSaidAll := e.stream.link != nil && e.stream.link.wasReadToItsEnd && !d.supervisor.isRemote()
 		hasNotBegun := e.rerun.askedToConfirm && hasSaidAll && !e.refused
 		if e.isRunning() && !hasNotBegun {
 			e.rerun.raise(runBegun)
@@ -159,11 +159,11 @@ type rerunPolicy struct {
 	shutdown    *shutdown
 }
 
-func (c *WorkerCopy) rerunPolicy() rerunPolicy {
+func (d *delivery) rerunPolicy() rerunPolicy {
 	return rerunPolicy{
-		runsEventsOnce: c.runsEventsOnce(), rerunsAlways: c.settings.Reruns == link.RerunsAlways,
-		hasAllowance: c.allowance.proposed.Seq > 0, addonReportsRuns: c.addons.reportBeginsAndLogouts(),
-		rerunsCause: c.trial.rerunsCause, shutdown: &c.shutdown,
+		runsEventsOnce: d.copy.runsEventsOnce(), rerunsAlways: d.settings.Reruns == link.RerunsAlways,
+		hasAllowance: d.allowance.proposed.Seq > 0, addonReportsRuns: d.addons.reportBeginsAndLogouts(),
+		rerunsCause: d.copy.trial.rerunsCause, shutdown: &d.shutdown,
 	}
 }
 
@@ -220,24 +220,4 @@ func (p rerunPolicy) suspects(events *openEvents, now Time) (positions []uint64)
 		}
 	}
 	return positions
-}
-
-// giveUp stops the copy without waiting for its running events. Those that have begun don't run again.
-func (c *WorkerCopy) giveUp(why string) {
-	// The node pings a program that has a slow event, and c.probe has the last such ping. A program whose event loop is
-	// blocked doesn't answer, so the node can't tell which events it has read. Any event that was sent before the ping
-	// may be the one that blocks it, so those events count as begun.
-	//
-	// A ping that is less than a second old (youngFor) is no sign of a block yet. Whether an older ping has its answer
-	// needn't be checked: if it has, the same events count as begun anyway (hasBegun).
-	if mayBeBlocked := c.now()-c.probe.sentAt >= youngFor; mayBeBlocked {
-		for _, e := range c.events.all {
-			sentBeforePing := e.nextPing <= c.probe.ping
-			// If the add-on was asked to confirm the event's beginning, only its confirmation counts.
-			if e.isRunning() && !e.rerun.askedToConfirm && sentBeforePing {
-				e.rerun.raise(runBegun)
-			}
-		}
-	}
-	c.halt(causeGivenUp, why)
 }

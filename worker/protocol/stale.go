@@ -48,33 +48,33 @@ func (c *copyBase) skip(e *fsm.Entry, workerWasDown bool) {
 
 // isStaleForWorker is isStale for a worker. It also counts two kinds of first answer that the consumer may not have
 // recorded: one that went through this node, and one that reached Discord just before a node's deferral did.
-func (c *WorkerCopy) isStaleForWorker(v *view, e *fsm.Entry) bool {
+func (r *interactionRuns) isStaleForWorker(v *view, e *fsm.Entry) bool {
 	answered := false
-	if in := c.interaction(e); in != nil {
-		answered = in.answered || v.bot.Deferral(in.recordName).Outcome == deferral.Preceded
+	if in := r.interaction(e); in != nil {
+		answered = in.Answered() || v.bot.Deferral(in.recordName).Outcome == deferral.Preceded
 		earlier, _ := v.consumer.Opened(e.Pos)
-		if !answered && !earlier.Answered && c.status.cameBeforeTakeover(e.Pos) && c.wasReadTooLate(v, in) {
+		if !answered && !earlier.Answered && r.status.cameBeforeTakeover(e.Pos) && r.wasReadTooLate(v, in) {
 			return true
 		}
 	}
-	return c.isStale(v, e, answered)
+	return r.isStale(v, e, answered)
 }
 
 // wasReadTooLate reports whether an interaction had expired before the cluster read it, as when Discord replays it
 // after an outage. A bot that crashes on such an interaction would crash on the next after each start, whereas under a
 // plain supervisor they end with its session.
-func (c *WorkerCopy) wasReadTooLate(v *view, in *Interaction) bool {
-	readAt := time.UnixMilli(min(in.readAt, c.host.at.Wall)) // the reader's clock may be ahead of this node's
+func (r *interactionRuns) wasReadTooLate(v *view, in *Interaction) bool {
+	readAt := time.UnixMilli(min(in.readAt, r.host.at.Wall)) // the reader's clock may be ahead of this node's
 	mayHaveBeenAccepted := v.bot.Deferral(in.recordName).Outcome >= deferral.Unclear
-	return c.host.interactionsOf(in.Bot).distance.Age(in.ID, readAt) >= answerWindow && !mayHaveBeenAccepted
+	return r.host.interactionsOf(in.Bot).distance.Age(in.ID, readAt) >= answerWindow && !mayHaveBeenAccepted
 }
 
 // skipIfStale skips an event if it is a stale interaction, and reports whether it has.
-func (c *WorkerCopy) skipIfStale(v *view, e *fsm.Entry) bool {
-	if !c.isStaleForWorker(v, e) {
+func (r *interactionRuns) skipIfStale(v *view, e *fsm.Entry) bool {
+	if !r.isStaleForWorker(v, e) {
 		return false
 	}
-	c.skip(e, c.status.cameBeforeTakeover(e.Pos))
+	r.skip(e, r.status.cameBeforeTakeover(e.Pos))
 	return true
 }
 
@@ -82,19 +82,19 @@ func (c *WorkerCopy) skipIfStale(v *view, e *fsm.Entry) bool {
 // node may be seconds behind the log, and then has not applied the deferral's record yet. The copy holds such an event
 // until the node has applied all that was committed by the interaction's deadline. Later events don't wait for the held
 // event. If they did, a steady stream of commands could keep the copy three seconds behind for good.
-func (c *WorkerCopy) mayHaveUnseenDeferral(v *view, e *fsm.Entry) bool {
-	in := c.interaction(e)
-	if in == nil || !c.addons.reportEvents() || !v.bot.WorkerDefers() {
+func (r *interactionRuns) mayHaveUnseenDeferral(v *view, e *fsm.Entry) bool {
+	in := r.interaction(e)
+	if in == nil || !r.addons.reportEvents() || !v.bot.WorkerDefers() {
 		return false
 	}
 	hasRecord := v.bot.Deferral(in.recordName).Type != 0
-	if hasRecord || !c.isStaleForWorker(v, e) {
+	if hasRecord || !r.isStaleForWorker(v, e) {
 		return false
 	}
 	if kind, _ := in.Guess(v.bot.History(in.Command)); kind == 0 {
 		return false // no node defers an interaction of this kind
 	}
-	h := c.host
+	h := r.host
 	// lastChance is when Discord's three seconds for this interaction end, on this node's monotonic clock.
 	lastChance := h.at.Now - millis(h.at.Wall-e.At) + answerWindow
 	return !h.hasAppliedAllOf(lastChance)

@@ -61,74 +61,74 @@ func (s *startup) isOverdue(now Time, settings *link.Settings, hasLoggedIn bool)
 }
 
 // checkStartup proposes fsm.CopyReady for a copy that can take over, and sees to a start that takes too long.
-func (c *WorkerCopy) checkStartup(v *view) {
-	c.noteArrivingGuilds(v)
-	if steps := c.startSteps(); steps > c.startup.mostSteps {
-		c.startup.mostSteps = steps
-		c.startup.beganAt = c.now()
+func (l *lifecycle) checkStartup(v *view) {
+	l.noteArrivingGuilds(v)
+	if steps := l.startSteps(); steps > l.startup.mostSteps {
+		l.startup.mostSteps = steps
+		l.startup.beganAt = l.now()
 	}
-	if c.family.isManager {
-		c.checkChildren(v)
+	if l.copy.family.isManager {
+		l.copy.family.checkChildren(v)
 	}
-	loggedIn := c.cursor.isFollowing() || c.family.isManager
-	if loggedIn && c.status.state > fsm.CopyStarting {
+	loggedIn := l.cursor.isFollowing() || l.copy.family.isManager
+	if loggedIn && l.status.state > fsm.CopyStarting {
 		return
 	}
-	loaded := c.cursor.isFollowing() && !c.isLoading()
+	loaded := l.cursor.isFollowing() && !l.isLoading()
 	// A copy that replaces an active one first has to catch up with the events, so that the takeover causes no pause.
-	mayTakeOver := !v.hasActiveCopy() || c.hasCaughtUp()
-	if c.status.state == fsm.CopyStarting && loaded && mayTakeOver {
-		c.proposeState(fsm.CopyReady)
+	mayTakeOver := !v.hasActiveCopy() || l.hasCaughtUp()
+	if l.status.state == fsm.CopyStarting && loaded && mayTakeOver {
+		l.proposeState(fsm.CopyReady)
 		return
 	}
-	if c.startup.isOverdue(c.now(), &c.settings, loggedIn) {
-		c.handleOverdueStart(v)
+	if l.startup.isOverdue(l.now(), l.settings, loggedIn) {
+		l.handleOverdueStart(v)
 	}
 }
 
 // NoteCPU takes a measurement of the share of a core that the copy's processes use.
 func (c *WorkerCopy) NoteCPU(percent float64) {
 	if percent >= busyCPUPercent {
-		c.startup.usedCPUAt = c.now()
+		c.life.startup.usedCPUAt = c.now()
 	}
 }
 
 // handleOverdueStart gives a start up only if there is something better to do. Otherwise it tells the owner, once.
-func (c *WorkerCopy) handleOverdueStart(v *view) {
-	limit := millis(c.settings.StartTimeoutMS)
-	if c.login.isLoggedOut() {
-		c.Fail(fmt.Sprintf("the program logged out, and neither exited nor logged in again within %v", limit))
+func (l *lifecycle) handleOverdueStart(v *view) {
+	limit := millis(l.settings.StartTimeoutMS)
+	if l.login.isLoggedOut() {
+		l.Fail(fmt.Sprintf("the program logged out, and neither exited nor logged in again within %v", limit))
 		return
 	}
-	oldProcessServes := v.hasActiveCopy() && !c.Standby
-	canGoBack := oldProcessServes || v.bot.CanRollBack(c.Release, v.state.Rules)
+	oldProcessServes := v.hasActiveCopy() && !l.copy.Standby
+	canGoBack := oldProcessServes || v.bot.CanRollBack(l.copy.Release, v.state.Rules)
 	// No other copy starts while a standby does. So one that hangs would keep the bot down when the active copy ends.
-	standbyHelpsLater := c.isComputing() && v.hasActiveCopy()
-	isInTheWay := c.Standby && !standbyHelpsLater
+	standbyHelpsLater := l.isComputing() && v.hasActiveCopy()
+	isInTheWay := l.copy.Standby && !standbyHelpsLater
 	switch {
-	case canGoBack || isInTheWay || c.leaveStartToAnotherNode(v):
-		c.halt(causeStartTimeout, c.explainOverdueStart())
-	case !c.startup.isReportedSlow:
-		c.startup.isReportedSlow = true
-		c.host.emit(SlowStart{Copy: c.ID, Why: c.explainOverdueStart()})
+	case canGoBack || isInTheWay || l.leaveStartToAnotherNode(v):
+		l.halt(causeStartTimeout, l.explainOverdueStart())
+	case !l.startup.isReportedSlow:
+		l.startup.isReportedSlow = true
+		l.host.emit(SlowStart{Copy: l.ID, Why: l.explainOverdueStart()})
 	}
 }
 
 // isComputing reports whether a starting program has used the processor lately, as for a build.
-func (c *WorkerCopy) isComputing() bool {
-	idleTime := max(millis(c.settings.StartTimeoutMS), shortestIdleTime)
-	return c.startup.usedCPUAt > c.startup.beganAt && c.now()-c.startup.usedCPUAt < idleTime
+func (l *lifecycle) isComputing() bool {
+	idleTime := max(millis(l.settings.StartTimeoutMS), shortestIdleTime)
+	return l.startup.usedCPUAt > l.startup.beganAt && l.now()-l.startup.usedCPUAt < idleTime
 }
 
 // leaveStartToAnotherNode reports whether another supervisor offers to start the program, and this one hasn't had its
 // turn. So a program that idles everywhere is given up once by each supervisor, and then starts. One that is computing
 // would take as long on another node.
-func (c *WorkerCopy) leaveStartToAnotherNode(v *view) bool {
-	o := c.supervisor.offererOf(c.Ref)
+func (l *lifecycle) leaveStartToAnotherNode(v *view) bool {
+	o := l.supervisor.offererOf(l.Ref)
 	isOfferedElsewhere := slices.ContainsFunc(v.consumer.Copies, func(other fsm.Copy) bool {
-		return other.State == fsm.CopyOffered && !c.supervisor.runs(&other)
+		return other.State == fsm.CopyOffered && !l.supervisor.runs(&other)
 	})
-	if o == nil || o.hasGivenUpStart || !isOfferedElsewhere || c.isComputing() {
+	if o == nil || o.hasGivenUpStart || !isOfferedElsewhere || l.isComputing() {
 		return false
 	}
 	o.hasGivenUpStart = true
@@ -137,29 +137,29 @@ func (c *WorkerCopy) leaveStartToAnotherNode(v *view) bool {
 
 // noteArrivingGuilds restarts the start timeout, also that of the copy's manager, when a guild has arrived for which
 // the worker's first login waits.
-func (c *WorkerCopy) noteArrivingGuilds(v *view) {
-	if !c.startup.hasSentLogin || v.bot.WorkerHasBegun() {
+func (l *lifecycle) noteArrivingGuilds(v *view) {
+	if !l.startup.hasSentLogin || v.bot.WorkerHasBegun() {
 		return
 	}
-	before := c.startup.availableGuilds
-	c.startup.availableGuilds = v.bot.Cache().GuildsAvailable()
-	if c.startup.availableGuilds > before {
-		c.startup.beganAt = c.now()
-		if c.isChild() {
-			c.family.parent.startup.beganAt = c.now()
+	before := l.startup.availableGuilds
+	l.startup.availableGuilds = v.bot.Cache().GuildsAvailable()
+	if l.startup.availableGuilds > before {
+		l.startup.beganAt = l.now()
+		if l.copy.isChild() {
+			l.copy.family.parent.life.startup.beganAt = l.now()
 		}
 	}
 }
 
 // startSteps is a number that rises as a start advances: with each shard that logs in, each batch of guilds that it
 // takes, and each child that gets ready.
-func (c *WorkerCopy) startSteps() int {
-	steps := len(c.connections.streams)
-	for _, s := range c.connections.streams {
+func (l *lifecycle) startSteps() int {
+	steps := len(l.connections.streams)
+	for _, s := range l.connections.streams {
 		steps += s.guildBatches
 	}
-	for _, child := range c.family.children {
-		steps += child.startSteps()
+	for _, child := range l.copy.family.children {
+		steps += child.life.startSteps()
 		if child.status.state >= fsm.CopyReady {
 			steps++
 		}
@@ -168,38 +168,38 @@ func (c *WorkerCopy) startSteps() int {
 }
 
 // hasCaughtUp reports whether the program has loaded, and its library has read the events before the catch-up ping.
-func (c *WorkerCopy) hasCaughtUp() bool {
-	ping := c.startup.catchUpPing
-	return ping != 0 && c.connections.allHaveAnswered(ping) && !c.connections.anyIsLoading()
+func (l *lifecycle) hasCaughtUp() bool {
+	ping := l.startup.catchUpPing
+	return ping != 0 && l.connections.allHaveAnswered(ping) && !l.connections.anyIsLoading()
 }
 
-func (c *WorkerCopy) explainOverdueStart() string {
+func (l *lifecycle) explainOverdueStart() string {
 	const cure = "run `botnode config set worker_start_timeout=DURATION`"
-	limit := millis(c.settings.StartTimeoutMS)
+	limit := millis(l.settings.StartTimeoutMS)
 	switch {
-	case !c.processes.haveMadeContact():
+	case !l.processes.haveMadeContact():
 		return fmt.Sprintf("the worker didn't connect to the node within %v. If it needs longer, as for a build, "+
 			"%s. If it has logged in without botnode: it needs discord.js 14, or discord.py 2 or a fork, "+
 			"and has to keep NODE_OPTIONS and PYTHONPATH; other libraries use %s", limit, cure, link.EnvURL)
-	case c.family.isManager:
+	case l.copy.family.isManager:
 		return fmt.Sprintf("none of the worker's processes has got further for %v, and "+
 			"not all shards are ready; check its output, or %s", limit, cure)
 	}
 	return fmt.Sprintf("the worker wasn't ready within %v (%d of %d shards have identified); check its output, or %s",
-		limit, len(c.connections.streams), c.connections.expected(), cure)
+		limit, len(l.connections.streams), l.connections.expected(), cure)
 }
 
 // announceTakeover tells the add-ons, once, that the copy serves. A standby then runs its ready listeners, so events
 // wait for its loading.
-func (c *WorkerCopy) announceTakeover() {
-	if c.startup.announcedTakeover {
+func (l *lifecycle) announceTakeover() {
+	if l.startup.announcedTakeover {
 		return
 	}
-	c.startup.announcedTakeover = true
-	for _, s := range c.connections.streams {
+	l.startup.announcedTakeover = true
+	for _, s := range l.connections.streams {
 		s.order(orders{Active: true})
 		if s.loading.beginsAtTakeover {
-			s.loading.set(true, c.now())
+			s.loading.set(true, l.now())
 		}
 	}
 }

@@ -77,7 +77,7 @@ func (s *Supervisor) Handle(m link.Message) {
 	switch m.Op {
 	case link.OpEnded:
 		if i := slices.IndexFunc(s.copies, func(c *WorkerCopy) bool { return c.ID == m.Copy }); i >= 0 {
-			s.copies[i].processesExited(exitOf(&m), causeFault)
+			s.copies[i].life.processesExited(exitOf(&m), causeFault)
 		}
 	case link.OpLeave:
 		s.leave.requests++

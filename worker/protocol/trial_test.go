@@ -38,14 +38,14 @@ func TestCrashLeavesItsEventToTheFix(t *testing.T) {
 	r.deploy(2)
 	c.Handle(nil, link.Message{Op: link.OpError, Event: 1})
 	r.exit(c)
-	if c.rerunPolicy().isLastRun(c.events.all[0]) {
+	if c.delivery.rerunPolicy().isLastRun(c.events.all[0]) {
 		t.Error("the event counts as finished")
 	}
 }
 
 func TestOneEventFailsOnlyOneRelease(t *testing.T) {
 	r, c := newTrial()
-	c.finish(1, 0)
+	c.delivery.finish(1, 0)
 	r.deploy(2)
 	r.run(time.Second)
 	r.exit(c)
@@ -62,7 +62,7 @@ func TestOneEventFailsOnlyOneRelease(t *testing.T) {
 	c.events.add(&Event{Entry: &fsm.Entry{Pos: 2}, stream: c.connections.streams[0], state: eventRunning})
 	c.Handle(nil, link.Message{Op: link.OpError, Event: 2})
 	r.exit(c)
-	if !c.rerunPolicy().isLastRun(c.events.all[0]) {
+	if !c.delivery.rerunPolicy().isLastRun(c.events.all[0]) {
 		t.Error("the event runs again")
 	}
 }
@@ -71,7 +71,7 @@ func TestBlockedCopyDoesNotPassItsTrial(t *testing.T) {
 	for _, blocked := range []bool{false, true} {
 		r, c := newTrial()
 		if !blocked {
-			c.finish(1, 0)
+			c.delivery.finish(1, 0)
 		}
 		c.settings.EventTimeoutMS = time.Hour.Milliseconds()
 		r.run(TrialTime + time.Second)

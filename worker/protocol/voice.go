@@ -28,7 +28,7 @@ type voice struct {
 
 	// searchedTo is the position up to which the journal was searched for voice events to send ahead.
 	searchedTo uint64
-	// sentAhead has the positions of the voice events that the copy has got ahead of their turn (sendVoiceAhead). Each
+	// sentAhead has the positions of the voice events that sendAnswersAhead has given the copy. Each
 	// maps to the number of the ping that was sent after the event.
 	sentAhead map[uint64]uint64
 }

@@ -60,64 +60,64 @@ func (c *claims) set(guild discord.Snowflake, pos uint64) {
 
 // claim takes a request that the copy is allowed to make, and reports whether it goes to Discord now. Discord names a
 // voice server only if a request changes something. So if a ghost is in the guild, the bot leaves before it joins.
-func (c *WorkerCopy) claim(b *fsm.Bot, guild discord.Snowflake, payload []byte) (send bool) {
-	claims := &c.voice.claims
-	if i := slices.IndexFunc(claims.waiting, func(j *waitingJoin) bool { return j.guild == guild }); i >= 0 {
+func (j *voiceJoins) claim(b *fsm.Bot, guild discord.Snowflake, payload []byte) (send bool) {
+	claims := &j.claims
+	if i := slices.IndexFunc(claims.waiting, func(w *waitingJoin) bool { return w.guild == guild }); i >= 0 {
 		claims.waiting[i].payload = payload
 		return false
 	}
 	if claims.has(guild) || !namesChannel(payload) {
 		return true
 	}
-	if !c.supervisor.isInVoice(b, guild) {
+	if !j.supervisor.isInVoice(b, guild) {
 		claims.set(guild, b.LastPos)
 		return true
 	}
 	claims.set(guild, math.MaxUint64)
-	join := &waitingJoin{guild: guild, payload: payload, leave: c.supervisor.leaveVoice(guild)}
+	join := &waitingJoin{guild: guild, payload: payload, leave: j.supervisor.leaveVoice(guild)}
 	claims.waiting = append(claims.waiting, join)
 	return false
 }
 
 // joinAfterGhosts sends the requests to join whose ghosts have left.
-func (c *WorkerCopy) joinAfterGhosts(b *fsm.Bot) {
-	claims := &c.voice.claims
+func (j *voiceJoins) joinAfterGhosts(b *fsm.Bot) {
+	claims := &j.claims
 	claims.waiting = slices.DeleteFunc(claims.waiting, func(join *waitingJoin) (sent bool) {
 		if join.leave.pending() {
 			return false
 		}
 		if join.giveUpAt == 0 {
-			join.giveUpAt = c.now() + departureWait
+			join.giveUpAt = j.now() + departureWait
 		}
-		if c.supervisor.isInVoice(b, join.guild) && !c.host.due(join.giveUpAt) {
+		if j.supervisor.isInVoice(b, join.guild) && !j.host.due(join.giveUpAt) {
 			return false
 		}
 		if namesChannel(join.payload) {
 			claims.set(join.guild, b.LastPos)
-			if c.supervisor.isInVoice(b, join.guild) {
+			if j.supervisor.isInVoice(b, join.guild) {
 				claims.unconfirmed = append(claims.unconfirmed, join.guild)
 			}
 		} else { // the program has changed its mind, and may wait for the event that the bot has left
 			delete(claims.joinedAfter, join.guild)
 		}
-		c.voice.noteRequest(join.guild, join.payload, true, c.now())
-		c.supervisor.updateVoice(join.guild, join.payload)
+		j.noteRequest(join.guild, join.payload, true, j.now())
+		j.supervisor.updateVoice(join.guild, join.payload)
 		return true
 	})
 }
 
 // isAboutGhost reports whether an event is about the voice connection of an earlier program, in a guild that the copy
 // has claimed since. A library would take the event for the answer to its own request, and give up if the bot has left.
-func (c *WorkerCopy) isAboutGhost(e *fsm.Entry) bool {
-	return e.Pos <= c.voice.claims.joinedAfter[e.Guild] && isOwnVoiceEvent(e, c.supervisor.botUser)
+func (j *voiceJoins) isAboutGhost(e *fsm.Entry) bool {
+	return e.Pos <= j.claims.joinedAfter[e.Guild] && isOwnVoiceEvent(e, j.supervisor.botUser)
 }
 
 // noteLateDeparture takes an event that the copy has read. After a request to join that didn't wait for it, the first
 // change of the bot's voice state may still be the ghost's departure.
-func (c *WorkerCopy) noteLateDeparture(e *fsm.Entry) {
-	claims := &c.voice.claims
+func (j *voiceJoins) noteLateDeparture(e *fsm.Entry) {
+	claims := &j.claims
 	i := slices.Index(claims.unconfirmed, e.Guild)
-	if i < 0 || !isOwnVoiceEvent(e, c.supervisor.botUser) || c.isAboutGhost(e) {
+	if i < 0 || !isOwnVoiceEvent(e, j.supervisor.botUser) || j.isAboutGhost(e) {
 		return
 	}
 	claims.unconfirmed = slices.Delete(claims.unconfirmed, i, i+1)
@@ -192,8 +192,8 @@ func (s *Supervisor) mayBeClaimed(state *fsm.State, guild discord.Snowflake) boo
 // An overdue start doesn't count, since it may never end.
 func (s *Supervisor) mayYetBeClaimed(guild discord.Snowflake) bool {
 	return s.anyCopyOfBot(func(c *WorkerCopy) bool {
-		starts := c.isLoading() || !c.status.hasServedFor(joinWait, c.now())
-		mayJoinSoon := starts && !c.startup.isReportedSlow && !c.isWaitingStandby()
+		starts := c.life.isLoading() || !c.status.hasServedFor(joinWait, c.now())
+		mayJoinSoon := starts && !c.life.startup.isReportedSlow && !c.isWaitingStandby()
 		return mayJoinSoon && c.Shards.HasGuild(guild) && !c.family.isManager
 	})
 }

@@ -13,22 +13,22 @@ const (
 )
 
 // findWait returns what an event has to wait for, or "" if it may begin. again and suspect are as in Event.
-func (c *WorkerCopy) findWait(v *view, e *Event, again, suspect bool) string {
+func (d *delivery) findWait(v *view, e *Event, again, suspect bool) string {
 	switch {
-	case !c.events.mayBegin(c.now(), again, suspect): // a crash couldn't be traced to one event
+	case !d.events.mayBegin(d.now(), again, suspect): // a crash couldn't be traced to one event
 		return "earlier events of a backlog, which begin a few at a time"
-	case c.isEarlyClick(e):
+	case d.copy.interactions.isEarlyClick(e):
 		return "the program to listen for clicks on its last answer"
-	case c.hasStoppedReading() || c.hasEnoughToRead():
+	case d.copy.life.hasStoppedReading() || d.hasEnoughToRead():
 		// If the program never read again, each event that it was sent would count as begun. And the status sees only
 		// the events that wait at the node.
-		c.noteOverload()
+		d.noteOverload()
 		return waitForReading
-	case c.isLoading():
+	case d.copy.life.isLoading():
 		return waitForLoading
-	case !c.isDueInPace(e):
+	case !d.isDueInPace(e):
 		return "the replay of a backlog, which `botnode config set worker_pace=false` turns off"
-	case !c.isAllowed(v, e.Pos, again || c.pace.isReplaying()):
+	case !d.isAllowed(v, e.Pos, again || d.pace.isReplaying()):
 		return "the cluster to commit; its disks or its network may be slow"
 	}
 	return ""
@@ -43,15 +43,15 @@ func (c *WorkerCopy) EventsWaitFor() string {
 	case !c.supervisor.isFresh(c.host.at):
 		return "the process's node, which has lost contact with the cluster"
 	case !c.isServing():
-		return c.describeShutdown()
+		return c.life.describeShutdown()
 	case c.status.isDraining():
 		return "the old process to finish " + plural.Of(c.events.running, "event")
-	case c.login.isLoggedOut():
+	case c.life.login.isLoggedOut():
 		return "the program, which has logged out, to exit or to log in again"
-	case c.isLoading():
+	case c.life.isLoading():
 		return waitForLoading
-	case !c.status.hasServed && c.startup.isReportedSlow:
-		return "a start that is left running: " + c.explainOverdueStart()
+	case !c.status.hasServed && c.life.startup.isReportedSlow:
+		return "a start that is left running: " + c.life.explainOverdueStart()
 	case !c.status.hasServed:
 		return "the new process to start"
 	case c.IsBlocked():
@@ -61,11 +61,11 @@ func (c *WorkerCopy) EventsWaitFor() string {
 	case c.events.isFull():
 		return "the program to finish some of its " + plural.Of(maxOpen, "running event")
 	}
-	return c.nextEventWaitsFor
+	return c.delivery.nextEventWaitsFor
 }
 
-func (c *WorkerCopy) describeShutdown() string {
-	switch c.shutdown.phase {
+func (l *lifecycle) describeShutdown() string {
+	switch l.shutdown.phase {
 	case remembering:
 		return "Discord to answer the old process's last requests"
 	case exiting:

@@ -29,39 +29,35 @@ type WorkerCopy struct {
 	supervisor *Supervisor
 	settings   link.Settings
 
-	processes processes
-	addons    addons
-	startup   startup
-	login     login
-	probe     probe
-	pace      pace
-	allowance allowance
-	awaited   awaitedAnswers
-	requests  requests
-	quietWait quietWait
-	handover  handover
-	lingering lingering
-	menus     menus
-	voice     voice
-	findings  findings
-	trial     trial
-	canary    canary
-	family    family
-	verdict   verdict
+	addons       addons
+	delivery     delivery
+	interactions interactionRuns
+	life         lifecycle
+	voice        voiceJoins
+	family       family
+	autoRestart  autoRestart
+	lingering    lingering
+	requests     requests
+	quietWait    quietWait
+	handover     handover
+	findings     findings
+	trial        trial
+	canary       canary
 
-	autoRestart autoRestart
-
-	// askedToDrain means that the copy has to drain and stop, without waiting for a successor.
-	askedToDrain bool
-	// drainedAt is since when a draining copy has had no event to wait for; 0 while it has.
-	drainedAt Time
-	// nextEventWaitsFor is the last step's result of findWait.
-	nextEventWaitsFor string
 	// describeCall is the last proposal of reportDescription.
 	describeCall *Call
 }
 
 var _ Copy = (*WorkerCopy)(nil)
+
+// component is what the larger components of a WorkerCopy have in common. They reach each other through copy.
+type component struct {
+	*copyBase
+	copy       *WorkerCopy
+	supervisor *Supervisor
+	settings   *link.Settings
+	addons     *addons
+}
 
 // startWorker starts the copy that an offerer has offered. record is the copy's record in the replicated state.
 func (h *Host) startWorker(o *offerer, state *fsm.State, record *fsm.Copy) {
@@ -89,9 +85,15 @@ func (h *Host) newWorker(s *Supervisor, ref fsm.ConsumerRef, id uint64, settings
 		MatchByOrder: settings.MatchByOrder,
 		supervisor:   s,
 		settings:     settings,
-		processes:    processes{state: processesStarted},
-		startup:      startup{beganAt: h.at.Now},
 	}
+	shared := component{copyBase: &c.copyBase, copy: c, supervisor: s, settings: &c.settings, addons: &c.addons}
+	c.delivery = delivery{component: shared}
+	c.interactions = interactionRuns{component: shared}
+	c.life = lifecycle{component: shared, startup: startup{beganAt: h.at.Now}}
+	c.voice = voiceJoins{component: shared}
+	c.family = family{component: shared}
+	c.autoRestart = autoRestart{component: shared}
+	c.lingering = lingering{component: shared}
 	if s.isRemote() {
 		c.RemoteHost = s.settings.Name
 	}
@@ -119,8 +121,8 @@ func describePart(b *fsm.Bot, consumer *fsm.Consumer) *link.Part {
 }
 
 func (c *WorkerCopy) step(state *fsm.State) {
-	c.followParent()
-	c.noteServingPredecessor(state)
+	c.family.followParent()
+	c.life.noteServingPredecessor(state)
 	if c.isServing() {
 		c.serve(state)
 	}
@@ -129,8 +131,8 @@ func (c *WorkerCopy) step(state *fsm.State) {
 		c.reports.send(c.host, c.ack)
 		return
 	}
-	for !c.staysInPhase(state) {
-		c.nextPhase(state)
+	for !c.life.staysInPhase(state) {
+		c.life.nextPhase(state)
 	}
 }
 
@@ -140,44 +142,58 @@ func (c *WorkerCopy) serve(state *fsm.State) {
 	if !goesOn {
 		return
 	}
-	c.unlistLongRuns()
-	c.readPage(&v)
+	c.delivery.unlistLongRuns()
+	c.delivery.readPage(&v)
 	if tookOver := c.status.update(&v.me, v.bot.LastPos, c.now()); tookOver {
-		c.sendWaitingJoins(v.bot)
+		c.voice.sendWaitingJoins(v.bot)
 		c.continueTrial(v.bot)
 	}
-	c.joinAfterGhosts(v.bot)
+	c.voice.joinAfterGhosts(v.bot)
 	c.checkTrial(&v)
 	c.checkCanary(&v)
 	c.checkHandover(&v)
 	c.followOverlapSetting()
-	c.checkLoading()
-	c.checkAutoRestart(&v)
+	c.life.checkLoading()
+	c.autoRestart.check(&v)
 	c.checkQuietWait(&v)
-	c.followAllow(&v)
+	c.delivery.followAllow(&v)
 	more := false
-	if !c.login.hasUnexplainedClose() {
+	if !c.life.login.hasUnexplainedClose() {
 		more = c.follow(&v)
 	}
-	c.lowerUnusedAllowance(&v)
-	c.awaited.committedSeq = v.me.Awaited().Seq
-	c.updateAwaited()
-	c.checkUnexplainedClose()
-	c.checkBlocked(&v)
-	c.checkLingering(&v)
+	c.delivery.lowerUnusedAllowance(&v)
+	c.interactions.awaited.committedSeq = v.me.Awaited().Seq
+	c.interactions.updateAwaited()
+	c.life.checkUnexplainedClose()
+	c.life.checkBlocked(&v)
+	c.lingering.check(&v)
 	c.reportDescription(&v)
-	c.checkStartup(&v)
-	c.checkDrain(&v, more)
+	c.life.checkStartup(&v)
+	c.life.checkDrain(&v, more)
 	if more {
 		c.host.stepAgain()
 	}
 }
 
+// follow gives the copy its next events, and reports whether there is more to read.
+func (c *WorkerCopy) follow(v *view) (more bool) {
+	if c.lingering.isLingering() && c.cursor.isFollowing() {
+		return c.lingering.follow(v)
+	}
+	tookEvents := !c.cursor.takesNoMore
+	more = c.delivery.follow(v)
+	if hasJustBeenReplaced := tookEvents && c.cursor.takesNoMore; hasJustBeenReplaced {
+		c.lingering.beginIfAllowed(v)
+	}
+	return more
+}
+
 // ack returns the copy's progress.
 func (c *WorkerCopy) ack() *fsm.Ack {
-	policy := c.rerunPolicy()
-	ack := c.progress(c.readAsOwner(), func(e *Event) bool { return policy.isLastRun(e) || c.leavesToDelegate(e) })
-	ack.Awaited = c.awaited.report()
+	policy := c.delivery.rerunPolicy()
+	countsAsFinished := func(e *Event) bool { return policy.isLastRun(e) || c.lingering.leavesToDelegate(e) }
+	ack := c.progress(c.readAsOwner(), countsAsFinished)
+	ack.Awaited = c.interactions.awaited.report()
 	return ack
 }
 
@@ -205,8 +221,8 @@ func (c *WorkerCopy) anyOther(match func(*WorkerCopy) bool) bool {
 
 // NoteLogin records that the program has sent an IDENTIFY, which may have to wait for the bot's sessions.
 func (c *WorkerCopy) NoteLogin() {
-	c.processes.noteContact()
-	c.startup.hasSentLogin = true
+	c.life.processes.noteContact()
+	c.life.startup.hasSentLogin = true
 }
 
 // Serves implements Copy. A copy without an add-on gets its connections only when it has taken over.

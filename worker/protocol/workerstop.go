@@ -43,193 +43,194 @@ type verdict struct {
 }
 
 // staysInPhase reports whether a copy that stops has to wait in its current phase.
-func (c *WorkerCopy) staysInPhase(state *fsm.State) bool {
-	s := &c.shutdown
+func (l *lifecycle) staysInPhase(state *fsm.State) bool {
+	s := &l.shutdown
 	switch s.phase {
 	case closingLinks: // the wait is bounded, since other processes of the copy may live on and keep their links
-		if c.anyChild(func(child *WorkerCopy) bool { return child.shutdown.phase < exiting }) {
+		if l.copy.family.anyChild(func(child *WorkerCopy) bool { return child.shutdown.phase < exiting }) {
 			return true // the children have to report their last progress first
 		}
-		return s.isUnplanned() && len(c.addons.links) > 0 && !c.host.due(s.since+linksWait)
+		return s.isUnplanned() && len(l.addons.links) > 0 && !l.host.due(s.since+linksWait)
 	case remembering:
 		return s.call.pending()
 	case acking:
-		return c.awaitsLastAck(state)
+		return l.awaitsLastAck(state)
 	case stopping:
-		return !c.host.committed(s.call) || c.staysForOtherParts(state)
+		return !l.host.committed(s.call) || l.staysForOtherParts(state)
 	case removing:
-		return !c.host.committed(s.call)
+		return !l.host.committed(s.call)
 	case exiting:
-		c.endProcesses()
-		return !c.processes.haveEnded()
+		l.endProcesses()
+		return !l.processes.haveEnded()
 	}
 	return s.phase == over
 }
 
 // nextPhase begins the next phase of a copy that stops.
-func (c *WorkerCopy) nextPhase(state *fsm.State) {
-	h := c.host
-	s := &c.shutdown
+func (l *lifecycle) nextPhase(state *fsm.State) {
+	h := l.host
+	s := &l.shutdown
 	switch s.phase {
 	case halted:
-		s.enter(closingLinks, c.now())
-		c.closeAllowance()
-		if s.cause == causeRemoved && !c.isChild() { // another copy may be running already
-			c.supervisor.send(link.Message{Op: link.OpStop, Copy: c.ID, Kill: true, Why: s.why})
+		s.enter(closingLinks, l.now())
+		l.copy.delivery.closeAllowance()
+		if s.cause == causeRemoved && !l.copy.isChild() { // another copy may be running already
+			l.supervisor.send(link.Message{Op: link.OpStop, Copy: l.ID, Kill: true, Why: s.why})
 		}
 	case closingLinks:
-		s.enter(remembering, c.now())
-		c.judgeEnd()
-		c.countDoubtfulAsBegun()
+		s.enter(remembering, l.now())
+		l.judgeEnd()
+		l.copy.delivery.countDoubtfulAsBegun()
 		s.call = &Call{}
-		h.emit(Remember{s.call, c.ID})
+		h.emit(Remember{s.call, l.ID})
 	case remembering:
-		s.enter(acking, c.now())
-		c.verdict.suspects = c.suspects()
-		c.verdict.lastRuns = c.rerunPolicy().lastRuns(&c.events)
-		c.verdict.interrupted = c.interruptedEvents()
-		c.updateAwaited()
-		c.dropAwaitedOfNextCopy()
+		s.enter(acking, l.now())
+		l.verdict.suspects = l.suspects()
+		l.verdict.lastRuns = l.copy.delivery.rerunPolicy().lastRuns(&l.events)
+		l.verdict.interrupted = l.interruptedEvents()
+		l.copy.interactions.updateAwaited()
+		l.copy.interactions.dropAwaitedOfNextCopy()
 		if state.Rules >= fsm.RulesInterruptions {
-			c.awaited.noteInterrupted(c.verdict.interrupted)
+			l.copy.interactions.awaited.noteInterrupted(l.verdict.interrupted)
 		}
-		if c.status.hasServed && !c.family.isManager {
-			s.call = h.propose(c.ack())
+		if l.status.hasServed && !l.copy.family.isManager {
+			s.call = h.propose(l.copy.ack())
 		}
 	case acking:
-		s.enter(stopping, c.now())
+		s.enter(stopping, l.now())
 		s.call = h.propose(&fsm.UpdateCopy{
-			ConsumerRef: c.Ref, ID: c.ID, State: fsm.CopyStopping,
-			Why: s.why, Failed: c.verdict.failedStart, Suspects: c.verdict.suspects, Ending: c.ending(state),
+			ConsumerRef: l.Ref, ID: l.ID, State: fsm.CopyStopping,
+			Why: s.why, Failed: l.verdict.failedStart, Suspects: l.verdict.suspects, Ending: l.ending(state),
 		})
 	case stopping:
-		s.enter(exiting, c.now())
-		c.releaseSIGTERMs()
-		if c.isChild() {
+		s.enter(exiting, l.now())
+		l.releaseSIGTERMs()
+		if l.copy.isChild() {
 			h.stepAgain() // the parent may have waited for this
 		}
 	case exiting:
-		s.enter(removing, c.now())
-		c.releaseVoice(state)
-		s.call = c.reportExit()
+		s.enter(removing, l.now())
+		l.copy.voice.release(state)
+		s.call = l.reportExit()
 	default:
-		s.enter(over, c.now())
-		h.emit(Gone{Copy: c.ID, Why: c.explainEnd()})
-		h.Forget(c.ID)
-		c.supervisor.copies = slices.DeleteFunc(c.supervisor.copies, func(other *WorkerCopy) bool { return other == c })
-		if c.isChild() {
-			c.leaveFamily()
+		s.enter(over, l.now())
+		h.emit(Gone{Copy: l.ID, Why: l.explainEnd()})
+		h.Forget(l.ID)
+		isThisCopy := func(other *WorkerCopy) bool { return other == l.copy }
+		l.supervisor.copies = slices.DeleteFunc(l.supervisor.copies, isThisCopy)
+		if l.copy.isChild() {
+			l.copy.family.leave()
 		}
 		h.stepAgain() // the supervisor may have waited for this copy's end
-		c.disconnect()
+		l.disconnect()
 	}
 }
 
 // judgeEnd decides whether the copy's end counts as a failed start.
-func (c *WorkerCopy) judgeEnd() {
-	if c.exitedOnPurpose() {
-		c.shutdown.markPlanned()
+func (l *lifecycle) judgeEnd() {
+	if l.exitedOnPurpose() {
+		l.shutdown.markPlanned()
 	}
-	endedEarly := !c.status.hasServedFor(healthyAfter, c.now())
+	endedEarly := !l.status.hasServedFor(healthyAfter, l.now())
 	// The crash of a lingering copy must not take the supervisor's offer away: that would send a deploy to another
 	// node.
-	c.verdict.failedStart = c.shutdown.blamesProgram() && endedEarly && !c.lingering.hasBegun()
-	if o := c.supervisor.offererOf(c.Ref); o != nil && c.status.hasServed && !c.verdict.failedStart {
+	l.verdict.failedStart = l.shutdown.blamesProgram() && endedEarly && !l.copy.lingering.hasBegun()
+	if o := l.supervisor.offererOf(l.Ref); o != nil && l.status.hasServed && !l.verdict.failedStart {
 		o.backoff.noteHealthyCopy()
 	}
 }
 
 // suspects returns the positions of the events that a crash counts against.
-func (c *WorkerCopy) suspects() []uint64 {
-	if !c.shutdown.blamesProgram() || !c.addons.reportEvents() {
+func (l *lifecycle) suspects() []uint64 {
+	if !l.shutdown.blamesProgram() || !l.addons.reportEvents() {
 		return nil
 	}
-	return c.rerunPolicy().suspects(&c.events, c.now())
+	return l.copy.delivery.rerunPolicy().suspects(&l.events, l.now())
 }
 
 // interruptedEvents returns the positions of the events whose listeners the copy's end cuts short for good. A planned
 // end doesn't count for a listener that waits for a user: each restart ends some menus that nobody uses.
-func (c *WorkerCopy) interruptedEvents() []uint64 {
-	positions := slices.DeleteFunc(slices.Clone(c.verdict.lastRuns), func(pos uint64) bool {
-		return c.events.at(pos).rerun.waitsForUser && !c.shutdown.isUnplanned()
+func (l *lifecycle) interruptedEvents() []uint64 {
+	positions := slices.DeleteFunc(slices.Clone(l.verdict.lastRuns), func(pos uint64) bool {
+		return l.events.at(pos).rerun.waitsForUser && !l.shutdown.isUnplanned()
 	})
-	for _, e := range c.login.unfinished {
+	for _, e := range l.login.unfinished {
 		positions = append(positions, e.Pos)
 	}
 	return positions
 }
 
 // ending returns what the cluster is told with fsm.CopyStopping, if its rules have that.
-func (c *WorkerCopy) ending(state *fsm.State) fsm.Ending {
+func (l *lifecycle) ending(state *fsm.State) fsm.Ending {
 	if state.Rules < fsm.RulesInterruptions {
 		return fsm.Ending{}
 	}
 	// A supervisor that loses its link kills its copies, and the node may notice that first.
-	hasOutsideCause := c.shutdown.cause == causeOutside || c.supervisor.linkState != linkOpen
+	hasOutsideCause := l.shutdown.cause == causeOutside || l.supervisor.linkState != linkOpen
 	return fsm.Ending{
-		Interrupted: uint64(len(c.verdict.interrupted)),
-		Blameless:   c.shutdown.isUnplanned() && (hasOutsideCause || c.hasCrashedOverDiscord()),
+		Interrupted: uint64(len(l.verdict.interrupted)),
+		Blameless:   l.shutdown.isUnplanned() && (hasOutsideCause || l.copy.hasCrashedOverDiscord()),
 	}
 }
 
 // releaseSIGTERMs lets the programs have the SIGTERMs that their add-ons have kept from them during the drain. It
 // doesn't if the copy has to be killed instead, so that its program can't save outdated data (mustNotSave).
-func (c *WorkerCopy) releaseSIGTERMs() {
-	if !c.mustNotSave() {
-		c.addons.releaseSIGTERMs(c.host)
+func (l *lifecycle) releaseSIGTERMs() {
+	if !l.mustNotSave() {
+		l.addons.releaseSIGTERMs(l.host)
 	}
 }
 
 // staysForOtherParts reports whether the process of a spread manager or of a part, which has finished its own events,
 // stays because another part's last events may call it.
-func (c *WorkerCopy) staysForOtherParts(state *fsm.State) bool {
-	_, isListed := consumerOf(state, c.Ref).Copy(c.ID)
-	if !isListed || !c.status.hasServed || c.isChild() || c.shutdown.isUnplanned() || c.processes.haveEnded() {
+func (l *lifecycle) staysForOtherParts(state *fsm.State) bool {
+	_, isListed := consumerOf(state, l.Ref).Copy(l.ID)
+	if !isListed || !l.status.hasServed || l.copy.isChild() || l.shutdown.isUnplanned() || l.processes.haveEnded() {
 		return false
 	}
-	b := state.Bot(c.Ref.Bot)
+	b := state.Bot(l.Ref.Bot)
 	return b.AnyPartDrains() && b.WholeWorkerEnds()
 }
 
 // endProcesses tells the supervisor, once, to end the copy's processes.
-func (c *WorkerCopy) endProcesses() {
-	if c.isChild() && !c.processes.haveEnded() {
-		c.endChild()
+func (l *lifecycle) endProcesses() {
+	if l.copy.isChild() && !l.processes.haveEnded() {
+		l.copy.family.endChild()
 		return
 	}
-	if c.processes.haveEnded() || c.processes.toldToStop {
+	if l.processes.haveEnded() || l.processes.toldToStop {
 		return
 	}
 	// mustNotSave means that the program has only outdated data, and is killed so that it can't save that data.
-	actsOnSIGTERM := c.processes.gotSIGTERM && !c.mustNotSave()
-	isEndingByItself := actsOnSIGTERM || c.shutdown.cause == causeDisconnected || c.login.isLoggedOut()
-	if isEndingByItself && !c.host.due(c.shutdown.since+ownExitWait) {
+	actsOnSIGTERM := l.processes.gotSIGTERM && !l.mustNotSave()
+	isEndingByItself := actsOnSIGTERM || l.shutdown.cause == causeDisconnected || l.login.isLoggedOut()
+	if isEndingByItself && !l.host.due(l.shutdown.since+ownExitWait) {
 		return
 	}
-	c.processes.toldToStop = true
-	c.supervisor.send(link.Message{Op: link.OpStop, Copy: c.ID, Why: c.shutdown.why, Kill: c.mustNotSave()})
+	l.processes.toldToStop = true
+	l.supervisor.send(link.Message{Op: link.OpStop, Copy: l.ID, Why: l.shutdown.why, Kill: l.mustNotSave()})
 }
 
 // reportExit tells the caller and the cluster that the copy's processes have ended, and returns the proposal.
-func (c *WorkerCopy) reportExit() *Call {
-	cause := c.shutdown.cause
-	c.host.emit(Exited{
-		Copy: c.ID, Why: c.explainEnd(), Suspects: c.verdict.suspects, Last: c.verdict.lastRuns,
-		Interrupted: c.verdict.interrupted, Blameless: cause == causeOutside, WasRemoved: cause == causeRemoved,
+func (l *lifecycle) reportExit() *Call {
+	cause := l.shutdown.cause
+	l.host.emit(Exited{
+		Copy: l.ID, Why: l.explainEnd(), Suspects: l.verdict.suspects, Last: l.verdict.lastRuns,
+		Interrupted: l.verdict.interrupted, Blameless: cause == causeOutside, WasRemoved: cause == causeRemoved,
 	})
-	gone := &fsm.UpdateCopy{ConsumerRef: c.Ref, ID: c.ID, State: fsm.CopyGone}
+	gone := &fsm.UpdateCopy{ConsumerRef: l.Ref, ID: l.ID, State: fsm.CopyGone}
 	// For these two causes, the processes' exit status or last output explains the end better than the reason that was
 	// sent with fsm.CopyStopping.
 	if cause == causeDisconnected || cause == causeStartTimeout {
-		gone.Why = c.explainEnd()
+		gone.Why = l.explainEnd()
 	}
-	return c.host.propose(gone)
+	return l.host.propose(gone)
 }
 
 // explainEnd returns the best known reason for the copy's end; "" if the end was planned.
-func (c *WorkerCopy) explainEnd() string {
-	s := &c.shutdown
-	exit := &c.processes.exit
+func (l *lifecycle) explainEnd() string {
+	s := &l.shutdown
+	exit := &l.processes.exit
 	if s.cause == causeDisconnected {
 		return cmp.Or(exit.description, s.why)
 	}
@@ -240,20 +241,40 @@ func (c *WorkerCopy) explainEnd() string {
 }
 
 // abort ends the copy at once, and leaves out the phases that need the cluster or the supervisor.
-func (c *WorkerCopy) abort() {
-	c.halt(causeOutside, "")
-	if c.shutdown.phase < removing {
-		c.host.emit(Exited{
-			Copy: c.ID, Why: c.explainEnd(), Suspects: c.suspects(), Blameless: c.shutdown.cause == causeOutside,
+func (l *lifecycle) abort() {
+	l.halt(causeOutside, "")
+	if l.shutdown.phase < removing {
+		l.host.emit(Exited{
+			Copy: l.ID, Why: l.explainEnd(), Suspects: l.suspects(), Blameless: l.shutdown.cause == causeOutside,
 		})
 	}
-	c.host.emit(Gone{Copy: c.ID, Why: c.explainEnd()})
-	c.shutdown.phase = over
-	c.disconnect()
+	l.host.emit(Gone{Copy: l.ID, Why: l.explainEnd()})
+	l.shutdown.phase = over
+	l.disconnect()
 }
 
 // disconnect closes the links and gateway connections that the copy still has.
-func (c *WorkerCopy) disconnect() {
-	c.addons.closeAll(c.host)
-	c.connections.endAll()
+func (l *lifecycle) disconnect() {
+	l.addons.closeAll(l.host)
+	l.connections.endAll()
+}
+
+// giveUp stops the copy without waiting for its running events. Those that have begun don't run again.
+func (l *lifecycle) giveUp(why string) {
+	// The node pings a program that has a slow event, and l.probe has the last such ping. A program whose event loop is
+	// blocked doesn't answer, so the node can't tell which events it has read. Any event that was sent before the ping
+	// may be the one that blocks it, so those events count as begun.
+	//
+	// A ping that is less than a second old (youngFor) is no sign of a block yet. Whether an older ping has its answer
+	// needn't be checked: if it has, the same events count as begun anyway (hasBegun).
+	if mayBeBlocked := l.now()-l.probe.sentAt >= youngFor; mayBeBlocked {
+		for _, e := range l.events.all {
+			sentBeforePing := e.nextPing <= l.probe.ping
+			// If the add-on was asked to confirm the event's beginning, only its confirmation counts.
+			if e.isRunning() && !e.rerun.askedToConfirm && sentBeforePing {
+				e.rerun.raise(runBegun)
+			}
+		}
+	}
+	l.halt(causeGivenUp, why)
 }
