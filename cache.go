@@ -23,6 +23,10 @@ import (
 // thousand objects reads them in pages, each of which is a consistent snapshot. An object that is added, changed or
 // removed during the loop appears as it was when its page was read, and no object appears twice.
 //
+// Own changes: when a request that changes a member, a role, a channel or another part of a guild returns, the cache
+// has that change, provided that Discord's event came before its response. That is usual, but Discord doesn't promise
+// it. Messages and reactions may reach the cache later.
+//
 // Misses: a missing object gives [ErrNotCached], or an empty iterator. A disabled cache gives [ErrCacheOff], also from
 // iterators, so that it can't be mistaken for an empty one. Presences and messages are disabled unless [Bot.Caches]
 // lists them. ErrCacheOff wraps ErrNotCached. A cache with a size limit evicts older objects.

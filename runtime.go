@@ -103,6 +103,7 @@ func (rt *runtime) rest() (http.RoundTripper, string, error) {
 	if err != nil {
 		return nil, "", err
 	}
+	trip = ownChanges{node: n, bot: rt.name, next: trip}
 	return rt.mentions.Wrap(restclient.Through(rt.httpClient, trip)), api, nil
 }
 

@@ -161,6 +161,11 @@ func (q *request) configure(ctx context.Context, bot string, rev uint64, config 
 			return 0, err
 		}
 	}
+	if c.WorkerSettings[link.KeyReplay] != "" {
+		if err := q.needsRules(fsm.KindCountSuperseded, "the key worker_replay (unlike --worker-replay)"); err != nil {
+			return 0, err
+		}
+	}
 	if c.WorkerMaxMemory != 0 || c.WorkerRestartAt != "" {
 		if err := q.needsRules(fsm.KindSetHeartbeat, "worker_max_memory and worker_restart_at"); err != nil {
 			return 0, err

@@ -201,6 +201,9 @@ var workerFlags = []flagDef{
 		usage: "how long events wait for a new worker process that has logged in and is still loading; 0 for no wait"},
 	{scope: scopeStart | scopeRun, name: "worker-pace", def: true,
 		usage: "keep events apart that have waited for the worker, so that commands don't run at the same time"},
+	{scope: scopeStart | scopeRun, name: "worker-replay", value: "WHICH", def: link.ReplayCurrent,
+		usage: "which of the events that came while the bot was away reach its listeners: current (those that no " +
+			"later event has superseded), all (for counting games, bridges and logs), or none (as under pm2)"},
 	{scope: scopeStart | scopeRun, name: "worker-canary", value: "DURATION", def: worker.DefaultCanary,
 		usage: "with the setting worker_parts, how long one part runs a new release before the other parts follow"},
 	{scope: scopeStart | scopeRun, name: "worker-quiet-timeout", value: "DURATION", def: worker.DefaultQuietTimeout,

@@ -36,6 +36,7 @@ func (a workerCommands) show(w api.Worker) {
 	a.printf("requests after the event finished:  %d\ninteractions too old to answer:     %d\n", w.Late, w.Stale)
 	a.printf("interactions that botnode deferred: %d\n", w.Deferred)
 	a.printf("events that were interrupted:       %d\n", w.Interrupted)
+	a.printf("superseded events (worker_replay):  %d\n", w.Superseded)
 	if w.Why != "" {
 		a.printf("last crash: %s\n", visible(w.Why))
 	}

@@ -241,6 +241,12 @@ func (s *State) Past(b *Bot, pos uint64) (p Past, ok bool) {
 	return Past{}, false
 }
 
+// With returns the past with some later events applied to it too.
+func (p Past) With(later []*Entry) Past {
+	p.entries = slices.Concat(p.entries, later)
+	return p
+}
+
 // Cache rebuilds the cache, and returns it frozen. The result lacks the members that the cluster has fetched for itself
 // since the checkpoint.
 func (p Past) Cache() *cache.Cache {

@@ -89,6 +89,7 @@ const (
 	KindStopWorker      Kind = 122
 	KindResumeWorker    Kind = 123
 	KindAllow           Kind = 126
+	KindCountSuperseded Kind = 68
 
 	// A restart of a worker because of its memory, or on a schedule.
 	KindRestartBySetting Kind = 88
@@ -258,6 +259,8 @@ var table = map[Kind]func() Command{
 	KindRestartBySetting: func() Command { return new(RestartBySetting) },
 
 	KindNoteBackup: func() Command { return new(NoteBackup) },
+
+	KindCountSuperseded: func() Command { return new(CountSuperseded) },
 
 	KindReportDisk: func() Command { return new(ReportDisk) },
 

@@ -192,6 +192,8 @@ type Copy struct {
 	// Allowance and awaited are set only for a worker's copy. awaited is a pointer, so that copies stay comparable.
 	Allowance Allowance
 	awaited   *AwaitedAnswers
+	// Superseded is the copy's last CountSuperseded.
+	Superseded uint64
 }
 
 // Serves reports whether the copy may run events.

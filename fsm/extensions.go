@@ -45,6 +45,7 @@ const (
 	extensionHeartbeats uint64 = 34
 
 	extensionAutoRestarts uint64 = 35
+	extensionSuperseded   uint64 = 36
 )
 
 // extensions lists the state's extensions by number.
@@ -85,6 +86,7 @@ func (s *State) extensions() []extension {
 		{extensionRolledBack, s.anyRolledBack(), s.encodeRolledBack, s.decodeRolledBack},
 		{extensionHeartbeats, s.anyHeartbeat(), s.encodeHeartbeats, s.decodeHeartbeats},
 		{extensionAutoRestarts, s.anyAutoRestart(), s.encodeAutoRestarts, s.decodeAutoRestarts},
+		{extensionSuperseded, s.anySuperseded(), s.encodeSuperseded, s.decodeSuperseded},
 	}
 }
 

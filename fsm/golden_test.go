@@ -137,6 +137,7 @@ func samples() map[Kind]Command {
 		KindClaimFiles:       &ClaimFiles{Bot: "b", Node: joe, Rev: 1, Claim: 2, Unreplicated: "u"},
 		KindResetFiles:       &ResetFiles{Bot: "b", Rev: 2, Forget: true},
 		KindChangePaths:      &ChangePaths{Bot: "b", Old: dataPaths, New: []string{"a", "b"}},
+		KindCountSuperseded:  &CountSuperseded{ConsumerRef{"b", WorkerConsumer}, 1, 2},
 		KindReportDisk:       &ReportDisk{Bot: "b", Node: joe, IsFull: true},
 		KindReportFileLimits: &ReportFileLimits{Bot: "b", Node: joe, FileLimits: FileLimits{"u", dataPaths}},
 		KindChangeEnv:        &ChangeEnv{"b", 1, []EnvVariable{{"A", "v", "ci", 2}}, []string{"B"}, true, 3},

@@ -6,8 +6,8 @@ import "fmt"
 // selects the effects of commands, so that nodes of two versions apply the log alike during an upgrade. A node that
 // meets newer rules in a log or a snapshot stops: see NewerRulesError.
 //
-// Rules 10 are released, with version 0.3. So a new command or effect needs rules 11.
-const KnownRules = 10
+// Rules 10 are released, with version 0.3. So a new command or effect belongs to rules 11.
+const KnownRules = 11
 
 // rulesOf maps the later kinds of command to the rules that added them. An older node would stop at a kind that it
 // doesn't know. So such a command has no effect, and must not be proposed, until every node knows its kind.
@@ -76,6 +76,8 @@ var rulesOf = map[Kind]uint64{
 	KindSetHeartbeat:    rulesSettings,
 
 	KindRestartBySetting: rulesSettings,
+
+	KindCountSuperseded: rulesSuperseded,
 
 	KindAgeSavedFiles: RulesSavedFiles,
 	KindNoteBackup:    RulesBackupFacts,
@@ -204,6 +206,8 @@ const (
 
 	rulesExecInRelease  = 10 // an exec may name its release
 	rulesMigrationMoves = 10 // a migration that hasn't begun is taken from a node that stops, drains or is silent
+
+	rulesSuperseded = 11 // the count of superseded events, and the key worker_replay
 )
 
 // OldestHeldRules are the oldest rules at which an operator can keep a cluster with --hold-rules. Under these rules and

@@ -189,6 +189,8 @@ type Bot struct {
 	Next uint32
 	// firstEpoch is the epoch of a new shard: see FirstEpoch.
 	firstEpoch uint64
+	// Superseded adds up the CountSuperseded of the worker's copies.
+	Superseded uint64
 
 	botReaders
 	interruptions

@@ -75,6 +75,17 @@ func (n *Node) REST(bot string) (http.RoundTripper, string, error) {
 	return b.Client()
 }
 
+// readEventsWait bounds ApplyReadEvents, for which a response waits.
+const readEventsWait = time.Second
+
+// ApplyReadEvents implements proxy.Backend.
+func (n *Node) ApplyReadEvents(ctx context.Context, bot string, guild discord.Snowflake) {
+	ctx, cancel := context.WithTimeout(ctx, readEventsWait)
+	defer cancel()
+	n.manager.FlushGuild(ctx, bot, guild)
+	_ = n.Sync(ctx) // without a quorum the events come later
+}
+
 // Warm opens a connection to a bot's API if there may be none, which also measures the Distance.
 func (n *Node) Warm(ctx context.Context, bot string) {
 	if b := n.bots.Bot(bot); b != nil {

@@ -57,6 +57,9 @@ type Backend interface {
 	// REST returns a bot's rate-limited transport to Discord's API, and the API's base URL. The
 	// RoundTripper adds the bot's token.
 	REST(bot string) (http.RoundTripper, string, error)
+	// ApplyReadEvents returns when this node has applied the events that the cluster has read for a guild, or if guild
+	// is 0 for all of the bot's guilds. It gives up after a second.
+	ApplyReadEvents(ctx context.Context, bot string, guild discord.Snowflake)
 	// Distance returns what that transport has measured. Warm has it make a request, unless it has made one of late.
 	Distance(bot string) deferral.Distance
 	Warm(ctx context.Context, bot string)

@@ -397,6 +397,8 @@ func (n *bedNode) REST(string) (http.RoundTripper, string, error) {
 
 func (n *bedNode) Distance(string) deferral.Distance { return deferral.Distance{} }
 
+func (n *bedNode) ApplyReadEvents(context.Context, string, discord.Snowflake) {}
+
 func (n *bedNode) Warm(context.Context, string) {}
 
 // spokenNext waits until the i-th payload was spoken.

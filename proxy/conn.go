@@ -55,9 +55,11 @@ type conn struct {
 	stream atomic.Pointer[controller.Stream]
 	// supervised means that the client is a worker: botnode runs its process, and it can't go on at another node.
 	supervised atomic.Bool
+	// keyHash is that of the client's key, once the connection has got events.
+	keyHash atomic.Pointer[[32]byte]
 
 	inbox   chan input  // from the reader
-	results chan func() // from runAsync
+	results chan func() // from runAsync and hasSent
 	// ends takes endings from other goroutines. If it is full, an ending is dropped, and its sender repeats it later.
 	ends       chan *ending
 	loopDone   chan struct{} // closed when the loop has ended
@@ -322,6 +324,7 @@ func (c *conn) advance() <-chan struct{} {
 		c.sendGuilds()
 		return always
 	case live:
+		c.keyHash.Store(&c.sess.client.Hash)
 		more := c.sendMembers()
 		if wake := c.sess.mode.send(c); !more {
 			return wake

@@ -132,7 +132,7 @@ func New(o Options) (*Server, error) {
 	s.host = controller.New(controller.Options{
 		Backend: o.Backend, Keys: s.keys, Contact: s.contact, Secret: o.LocalSecret, Warmup: o.times.warmup,
 		CommitFiles: o.CommitFiles, Stories: o.Stories, Errors: o.Errors, Hide: o.Hide, Output: o.Output, Logger: s.log,
-		CallNode: o.CallNode, LeadsAlone: o.LeadsAlone,
+		CallNode: o.CallNode, LeadsAlone: o.LeadsAlone, AwaitClient: s.awaitClient,
 	})
 	s.api = api.New(api.Options{
 		Keys: s.keys, Backend: o.Backend, Workers: s.host, GatewayURL: s.gatewayURL, Metrics: o.Metrics, Logger: s.log,

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/shard/protocol"
 )
@@ -31,22 +32,55 @@ func (m *Manager) Flush(ctx context.Context) {
 			}
 		}
 	})
+	m.flushAt(ctx, owners, message{Kind: msgFlush})
+}
+
+// FlushGuild is Flush for the shard of one guild, or if guild is 0 for all shards of a bot. It also waits for the
+// events that are being committed already.
+func (m *Manager) FlushGuild(ctx context.Context, bot string, guild discord.Snowflake) {
+	owners := map[string]bool{}
+	msg := message{Kind: msgFlush, Bot: bot}
+	m.o.Machine.View(func(_ uint64, s *fsm.State) {
+		b := s.Bot(bot)
+		if b == nil || b.Layout == 0 {
+			return
+		}
+		if guild != 0 {
+			msg.Shard = b.ShardOf(guild)
+		}
+		for sh := range b.EachShard() {
+			if !sh.Owner.None() && msg.asksToFlush(fsm.ShardRef{Bot: bot, Shard: sh.Key}) {
+				owners[sh.Owner.ID] = true
+			}
+		}
+	})
+	m.flushAt(ctx, owners, msg)
+}
+
+// asksToFlush reports whether a msgFlush is for a shard. It is for all bots, or all of a bot's shards, if it names
+// none.
+func (msg *message) asksToFlush(ref fsm.ShardRef) bool {
+	isOfBot := msg.Bot == "" || msg.Bot == ref.Bot
+	return isOfBot && (msg.Shard == fsm.ShardKey{} || msg.Shard == ref.Shard)
+}
+
+func (m *Manager) flushAt(ctx context.Context, owners map[string]bool, msg message) {
 	ctx, cancel := context.WithTimeout(ctx, messageTimeout)
 	defer cancel()
 	var wg sync.WaitGroup
 	for id := range owners {
-		wg.Go(func() { _, _ = m.send(ctx, id, message{Kind: msgFlush}) })
+		wg.Go(func() { _, _ = m.send(ctx, id, msg) })
 	}
 	wg.Wait()
 }
 
-// flushOwn is Flush for the shards of this node.
-func (m *Manager) flushOwn(ctx context.Context) {
+// flushOwn handles a msgFlush.
+func (m *Manager) flushOwn(ctx context.Context, msg message) {
 	ctx, cancel := context.WithTimeout(ctx, messageTimeout)
 	defer cancel()
 	var waits []chan struct{}
 	for ref, st := range m.Status() {
-		if !st.Mine || st.Full {
+		if !st.Mine || st.Full || !msg.asksToFlush(ref) {
 			continue
 		}
 		f := flush{done: make(chan struct{})}

@@ -118,7 +118,7 @@ func (m *Manager) receive(ctx context.Context, msg message) ([]byte, error) {
 	case msgSilent:
 		return m.handleSilent(fsm.ShardRef{Bot: msg.Bot, Shard: msg.Shard})
 	case msgFlush:
-		m.flushOwn(ctx)
+		m.flushOwn(ctx, msg)
 		return nil, nil
 	case msgSendGateway:
 		return nil, m.handleSendGateway(ctx, msg)

@@ -145,6 +145,9 @@ type Worker struct {
 	// Interrupted counts the events that the end of a process has cut short, and that didn't run again. After the loss
 	// of a node it counts all events that may have been running there.
 	Interrupted uint64 `json:"interrupted"`
+	// Superseded counts the events that had waited for the worker, and that only updated its cache because of the
+	// setting worker_replay.
+	Superseded uint64 `json:"superseded"`
 }
 
 // AutoRestart is a restart of a worker that a setting has caused.

@@ -80,6 +80,17 @@ func (s *Server) JoinVoice(guildID, user ID) error {
 	})
 }
 
+// MoveVoice has a member join a certain voice channel, or move there.
+func (s *Server) MoveVoice(guildID, user, channel ID) error {
+	return s.changeMember(guildID, user, func(g *guild) error {
+		if g.channels.rows[channel] == nil {
+			return ErrUnknown
+		}
+		s.changes.putVoice(g, user, channel, fmt.Sprintf("%032x", uint64(user)), false, false)
+		return nil
+	})
+}
+
 // Leave has a member leave a guild, and before that its voice channel.
 func (s *Server) Leave(guildID, user ID) error {
 	return s.changeMember(guildID, user, func(g *guild) error {

@@ -144,7 +144,7 @@ func describeWorker(s *fsm.State, b *fsm.Bot, c *fsm.Consumer, now time.Time) *a
 		Bot: b.Name, Copies: []api.WorkerCopy{}, Intents: c.Intents,
 		Version: c.Version, Started: c.Started, Failed: c.Failed, Crashes: c.Crashes, Why: c.LastCrash(),
 		Lost: c.Lost, Stale: c.Stale, Thrown: c.Thrown, Late: c.Late, TimedOut: c.TimedOut, Deferred: b.Deferred,
-		Interrupted: b.Interrupted,
+		Interrupted: b.Interrupted, Superseded: b.Superseded,
 	}
 	if active, ok := c.Active(); ok {
 		w.Node = active.Node.ID

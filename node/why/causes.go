@@ -48,6 +48,7 @@ var (
 var (
 	nothing       = cause{"nothing", levelInfo}
 	missingIntent = cause{"missing_intent", levelInfo}
+	superseded    = cause{"superseded", levelInfo}
 	channelHidden = cause{"channel_hidden", levelInfo}
 
 	gap              = cause{"gap", levelError}

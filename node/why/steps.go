@@ -101,6 +101,10 @@ var skipWords = map[story.Reason]string{
 	story.TooOld:     "the event was too old",
 	story.WorkerDown: "the event had expired by the time the worker was back",
 	story.BotStopped: "the bot was stopped, so the user got the notice",
+	story.Undone:     "a later event had undone it, as when a message is deleted or a member leaves",
+	story.Replaced:   "the same thing had changed again by the event's turn",
+	story.NewerChat:  "its author had written newer chat, and a spam filter would take both for a burst",
+	story.ReplayOff:  "worker_replay is none",
 }
 
 func (f *facts) arrivalStep() api.Step {

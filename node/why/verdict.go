@@ -224,6 +224,11 @@ func (env *environment) skip(f *facts) (api.Verdict, bool) {
 		return tooOld.say("`botnode status` shows whether the handlers keep up",
 			"the event expired while it was queued, so %s didn't run", list(handlers, f.handlerNameOrAny)), true
 	}
+	if i := slices.IndexFunc(f.Skipped, func(s story.Skip) bool { return s.Reason.IsSuperseded() }); i >= 0 {
+		return superseded.say("after `botnode config set worker_replay=all`, the bot gets every event that has waited",
+			"the event waited while the bot was away, and no listener was called, because %s",
+			skipWords[f.Skipped[i].Reason]), true
+	}
 	if len(f.skippedFor(story.NoCommand)) > 0 {
 		return noCommand.say(hintCommand, "the program has no handler for %s", f.subject()), true
 	}

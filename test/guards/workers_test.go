@@ -295,8 +295,8 @@ func conversationGuards() []guard {
 		{
 			name: "conversations/feed", protects: "A lingering copy's collectors get the events of others.",
 			file: "worker/protocol/delegation.go",
-			cut:  "stream.pushEvent(entry, feedTag)",
-			with: "stream.pushEvent(entry, mutedTag)",
+			cut:  "stream.pushEvent(entry, modeFeed)",
+			with: "stream.pushEvent(entry, modeMute)",
 		},
 		{
 			name: "conversations/lingers", protects: "A copy stays while it awaits a user.",

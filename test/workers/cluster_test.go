@@ -24,8 +24,10 @@ type setup struct {
 	dir     string   // the working directory, if it isn't the site's
 	env     []string
 	standby bool
-	oneNode bool
-	oneHost bool // all nodes share the first host, and talk over loopback
+	// replaysAll is for a bot that is compared with one that has never stopped.
+	replaysAll bool
+	oneNode    bool
+	oneHost    bool // all nodes share the first host, and talk over loopback
 	// homes gives each node a working directory of its own, which begins with the files of testdata that copied names.
 	homes  bool
 	copied []string
@@ -96,6 +98,9 @@ func (c *cluster) add(id string, joining ...string) {
 	n := c.node(id)
 	n.Args = slices.Concat(joining, []string{"--cluster-tls"}, c.setup.flags, strings.Fields(*nodeFlags))
 	n.Env = append([]string{"DISCORD_TOKEN=" + c.Sim.Token(), "CALLS=" + c.calls.path}, c.setup.env...)
+	if c.setup.replaysAll { // the last release, which the benchmark runs too, would refuse the flag
+		n.Env = append(n.Env, "BOTNODE_WORKER_REPLAY=all")
+	}
 	if c.setup.standby {
 		n.Args = append(n.Args, "--standby")
 	}

@@ -261,12 +261,14 @@ func (n *node) callNode(_ context.Context, to string, request []byte) error {
 }
 
 // View implements controller.Backend, as do the methods that follow.
-func (n *node) View(f func(*fsm.State)) uint64 { return n.cluster.View(f) }
-func (n *node) Changed() <-chan struct{}       { return n.cluster.Changed() }
-func (n *node) Sync(context.Context) error     { return n.contact() }
-func (n *node) Self() fsm.NodeRef              { return n.self }
-func (*node) Wall() time.Time                  { return time.Now() }
-func (*node) Warm(context.Context, string)     {}
+func (n *node) View(f func(*fsm.State)) uint64                           { return n.cluster.View(f) }
+func (n *node) Changed() <-chan struct{}                                 { return n.cluster.Changed() }
+func (n *node) Sync(context.Context) error                               { return n.contact() }
+func (n *node) Self() fsm.NodeRef                                        { return n.self }
+func (*node) Wall() time.Time                                            { return time.Now() }
+func (*node) ApplyReadEvents(context.Context, string, discord.Snowflake) {}
+
+func (*node) Warm(context.Context, string) {}
 
 func (*node) Distance(string) (near deferral.Distance) { return near }
 

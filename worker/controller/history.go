@@ -135,7 +135,7 @@ func refresh(guilds *cache.Cache, guild discord.Snowflake, d []byte) []byte {
 	if author := jsonscan.Get(d, "author"); author != nil {
 		user = discord.Snowflake(jsonscan.ID(jsonscan.Get(author, "id")))
 	}
-	return rewrite(d, func(key string, val []byte) []byte {
+	return jsonscan.Rewrite(d, func(key string, val []byte) []byte {
 		switch key {
 		case "author":
 			return refreshUser(guilds, guild, val)
@@ -146,12 +146,7 @@ func refresh(guilds *cache.Cache, guild discord.Snowflake, d []byte) []byte {
 		case "referenced_message":
 			return refresh(guilds, guild, val)
 		case "mentions":
-			var users []string
-			_ = jsonscan.Elements(val, func(user []byte) bool {
-				users = append(users, string(refreshUser(guilds, guild, user)))
-				return true
-			})
-			return []byte("[" + strings.Join(users, ",") + "]")
+			return jsonscan.RewriteElements(val, func(user []byte) []byte { return refreshUser(guilds, guild, user) })
 		}
 		return val
 	})
@@ -163,7 +158,7 @@ func refreshUser(guilds *cache.Cache, guild discord.Snowflake, user []byte) []by
 	if now, ok := guilds.User(id); ok {
 		user = jsonscan.Merge(nil, user, now, nil)
 	}
-	return rewrite(user, func(key string, val []byte) []byte {
+	return jsonscan.Rewrite(user, func(key string, val []byte) []byte {
 		if key == "member" {
 			return refreshMember(guilds, guild, id, val)
 		}
@@ -182,35 +177,4 @@ func refreshMember(guilds *cache.Cache, guild, user discord.Snowflake, member []
 		return nil
 	}
 	return member
-}
-
-// rewrite returns a JSON object in which each field has the value that f returns for it. A field for which f returns
-// nil is left out. If object is any other JSON value, rewrite returns it unchanged.
-func rewrite(object []byte, f func(key string, val []byte) []byte) []byte {
-	if len(object) == 0 || object[0] != '{' {
-		return object
-	}
-	var dropped []string
-	patch := []byte{'{'}
-	_ = jsonscan.Fields(object, func(key, val []byte) bool { // can't fail: the journal has valid JSON
-		switch now := f(string(key), val); {
-		case now == nil:
-			dropped = append(dropped, string(key))
-		case string(now) != string(val):
-			if len(patch) > 1 {
-				patch = append(patch, ',')
-			}
-			patch = append(append(patch, `"`+string(key)+`":`...), now...)
-		}
-		return true
-	})
-	if len(dropped) > 0 {
-		object = jsonscan.Merge(nil, []byte("{}"), object, func(key []byte) bool {
-			return slices.Contains(dropped, string(key))
-		})
-	}
-	if len(patch) == 1 {
-		return object
-	}
-	return jsonscan.Merge(nil, object, append(patch, '}'), nil)
 }

@@ -41,6 +41,7 @@ type Backend interface {
 	Self() fsm.NodeRef
 	Wall() time.Time
 	REST(bot string) (http.RoundTripper, string, error)
+	ApplyReadEvents(ctx context.Context, bot string, guild discord.Snowflake)
 	Distance(bot string) deferral.Distance
 	Warm(ctx context.Context, bot string)
 	Speak(ctx context.Context, bot string, shard int, op discord.Opcode, d []byte) error
@@ -62,6 +63,9 @@ type Options struct {
 	CommitFiles func(context.Context) error
 	// CallNode passes a request to Host.Deliver at another node.
 	CallNode func(ctx context.Context, node string, request []byte) error
+	// AwaitClient, unless it is nil, returns when a client's gateway connections at this node have been sent the
+	// committed events, or after a short time.
+	AwaitClient func(context.Context, clients.Client)
 	// Warmup is how long a library without an add-on gets to handle its guilds, before it is sent events.
 	Warmup time.Duration
 	// Stories records what the copies do with their events. It may be nil.

@@ -160,7 +160,7 @@ func (c *Copy) pastAt(pos uint64) (past fsm.Past, ok bool) {
 func (c *Copy) addStream(id protocol.Identify) (s *Stream, guilds *cache.Cache, err error) {
 	c.host.input(func() {
 		guilds = c.startGuilds
-		s = &Stream{copy: c, wake: newSignal(), takenPos: c.startPos, pastGuilds: guilds, pastPos: c.startPos}
+		s = &Stream{copy: c, wake: newSignal(), takenPos: c.startPos, pastGuilds: guilds}
 		s.protocol, err = c.protocol.AddStream(time.Since(c.host.timeZero), s, id)
 	})
 	if err != nil {

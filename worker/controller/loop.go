@@ -112,6 +112,8 @@ func (h *Host) carryOut(action protocol.Action) {
 		a.Conn.(*peer).close()
 	case protocol.Wake:
 		a.Conn.(*Stream).wake.raise()
+	case protocol.Respond:
+		a.Request.(signal).raise()
 	case protocol.StepSoon:
 		h.wake.raise()
 	case protocol.Start:
@@ -126,6 +128,8 @@ func (h *Host) carryOut(action protocol.Action) {
 		h.copies[a.Copy].noteAutoRestart(a.Why)
 	case protocol.Skipped:
 		h.copies[a.Copy].runs.recordTooOld(a.Entry, a.WorkerDown)
+	case protocol.Superseded:
+		h.copies[a.Copy].runs.recordSkip(a.Entry, skipReasons[a.Why])
 	case protocol.Unanswered:
 		h.copies[a.Copy].runs.listUnanswered(a.Entry)
 	case protocol.Began:

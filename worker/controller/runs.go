@@ -14,6 +14,7 @@ import (
 	"github.com/botnode/botnode/internal/diagnostics/story"
 	"github.com/botnode/botnode/internal/events/origin"
 	"github.com/botnode/botnode/shard"
+	"github.com/botnode/botnode/worker/lookahead"
 	"github.com/botnode/botnode/worker/protocol"
 )
 
@@ -109,12 +110,22 @@ func (r *runs) noteIdentify(intents discord.Intents, guilds *cache.Cache) {
 // recordTooOld records that the copy isn't given an interaction, because it is too old to be answered. workerDown means
 // that no copy was serving when the interaction arrived.
 func (r *runs) recordTooOld(e *fsm.Entry, workerDown bool) {
+	if workerDown {
+		r.recordSkip(e, story.WorkerDown)
+	} else {
+		r.recordSkip(e, story.TooOld)
+	}
+}
+
+var skipReasons = map[lookahead.Reason]story.Reason{
+	lookahead.Undone: story.Undone, lookahead.Replaced: story.Replaced, lookahead.NewerChat: story.NewerChat,
+	lookahead.ReplayOff: story.ReplayOff,
+}
+
+// recordSkip records that no listener is called for an event.
+func (r *runs) recordSkip(e *fsm.Entry, reason story.Reason) {
 	if r == nil {
 		return
-	}
-	reason := story.TooOld
-	if workerDown {
-		reason = story.WorkerDown
 	}
 	arrival := &story.Arrival{Skipped: []story.Skip{{Handler: r.handler, Reason: reason}}}
 	r.recorder.Record(&story.Record{Event: shard.StoryEvent(e, r.generation), Arrival: arrival})

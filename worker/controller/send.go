@@ -36,6 +36,7 @@ type Request struct {
 func (h *Host) Send(r Request) (res *http.Response, err error) {
 	x := &request{host: h, bot: r.Client.Bot, route: r.Route, out: r.Request, transport: r.Next}
 	defer x.cleanUpAfterPanic()
+	write := x.findWrite(r.Client)
 
 	if r.Client.Copy != 0 {
 		// 1. Find the copy that the request's key belongs to.
@@ -121,6 +122,11 @@ func (h *Host) Send(r Request) (res *http.Response, err error) {
 
 		// 12. Add everything that was sent to the story of the event.
 		x.addToStory(res, err)
+	}
+
+	// 13. If the request has changed a guild, let the program read the event of that change first.
+	if write != nil && err == nil && isSuccess(res) {
+		x.awaitChange(r.Context(), r.Client, write)
 	}
 	return res, err
 }

@@ -1,7 +1,11 @@
 package controller
 
 import (
+	"slices"
+
 	"github.com/botnode/botnode/cache"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/worker/lookahead"
 	"github.com/botnode/botnode/worker/protocol"
 )
 
@@ -16,9 +20,11 @@ type Stream struct {
 	protocol *protocol.Stream
 	// takenPos is the position of the last event that the connection has taken in the journal's order.
 	takenPos uint64
-	// pastGuilds is the cache as it was at the position pastPos. It is nil once the copy has caught up.
+	// takenAhead has the changes of guilds after takenPos that the connection has taken.
+	takenAhead []*fsm.Entry
+	// pastGuilds is the result of Guilds, unless isOutdated is set. It is nil once the copy has caught up.
 	pastGuilds *cache.Cache
-	pastPos    uint64
+	isOutdated bool
 }
 
 // Take returns the next items to write to the connection, and a channel that receives a value when there are more.
@@ -28,10 +34,9 @@ func (s *Stream) Take() (items []protocol.Item, wake <-chan struct{}, over bool)
 	h.locked(func() {
 		items, over = s.protocol.Take()
 		for _, it := range items {
-			if it.Entry != nil && !it.Ahead { // neither a ping, nor an event that overtakes earlier ones
-				s.takenPos = max(s.takenPos, it.Pos)
-			}
+			s.noteTaken(it)
 		}
+		s.takenAhead = slices.DeleteFunc(s.takenAhead, func(e *fsm.Entry) bool { return e.Pos <= s.takenPos })
 		if s.protocol.CaughtUp() {
 			s.pastGuilds = nil
 			s.copy.startGuilds = nil
@@ -43,16 +48,37 @@ func (s *Stream) Take() (items []protocol.Item, wake <-chan struct{}, over bool)
 	return items, s.wake, over
 }
 
-// Guilds returns the cache as it was at the last event that the connection has taken, and nil once the copy has caught
+// noteTaken follows the connection's position. Host.mu is held.
+func (s *Stream) noteTaken(it protocol.Item) {
+	switch {
+	case it.Entry == nil || it.Pos <= s.takenPos: // a ping or an order
+	case !it.Ahead:
+		s.takenPos = it.Pos
+		s.isOutdated = true
+	case lookahead.ChangesGuild(it.Type):
+		s.takenAhead = append(s.takenAhead, it.Entry)
+		s.isOutdated = true
+	}
+}
+
+// HasTaken reports whether the connection has taken all its events up to a position.
+func (s *Stream) HasTaken(pos uint64) (hasTaken bool) {
+	s.copy.host.locked(func() { hasTaken = s.protocol.HasTaken(pos) })
+	return hasTaken
+}
+
+// Guilds returns the cache as the events that the connection has taken have left it, and nil once the copy has caught
 // up. Requests for members are answered from it: members from a later cache would hide the changes that the library
 // has yet to see as events.
 func (s *Stream) Guilds() (guilds *cache.Cache) {
 	var stale bool
 	var pos uint64
+	var ahead []*fsm.Entry
 	s.copy.host.locked(func() {
 		guilds = s.pastGuilds
 		pos = s.takenPos
-		stale = s.pastPos != pos
+		ahead = slices.Clone(s.takenAhead)
+		stale = s.isOutdated
 	})
 	if guilds == nil || !stale {
 		return guilds
@@ -61,10 +87,10 @@ func (s *Stream) Guilds() (guilds *cache.Cache) {
 	if !ok {
 		return nil
 	}
-	guilds = past.Cache()
+	guilds = past.With(ahead).Cache()
 	s.copy.host.locked(func() {
 		s.pastGuilds = guilds
-		s.pastPos = pos
+		s.isOutdated = false
 	})
 	return guilds
 }

@@ -288,6 +288,14 @@ const (
 	RerunsAlways = "always" // also final events, and events that are still running after DrainTimeoutMS
 )
 
+// The values of Settings.Replay. They say for which of the events that have waited for a worker its listeners are
+// called. The others only update its cache.
+const (
+	ReplayCurrent = "current" // those that no later event has superseded
+	ReplayAll     = "all"
+	ReplayNone    = "none" // as ReplayCurrent, but none from before the program's login
+)
+
 // Settings say how a supervisor's copies are run. The bot's configuration may override some: see SettingKeys.
 type Settings struct {
 	// Bot names the worker's bot. The node reads it only from the supervisor in its own process. Any other supervisor
@@ -345,6 +353,8 @@ type Settings struct {
 	LoadTimeoutMS int64 `json:"load_timeout_ms,omitempty"`
 	// Pace makes the node deliver the events of a backlog with pauses between them, and not all at once.
 	Pace bool `json:"pace,omitempty"`
+	// Replay says which events of a backlog run. If it is empty or unknown to the node, ReplayAll applies.
+	Replay string `json:"replay,omitempty"`
 	// QuietTimeoutMS is how long a deploy waits for a moment in which nobody uses the bot, unless the deploy names
 	// another time. With 0 it doesn't wait.
 	QuietTimeoutMS int64 `json:"quiet_timeout_ms,omitempty"`

@@ -37,6 +37,9 @@ const (
 	KeyExclusive = "worker_exclusive"
 )
 
+// KeyReplay is the name of the key of Settings.Replay.
+const KeyReplay = "worker_replay"
+
 // SettingKeys is the only list of those fields.
 var SettingKeys = []SettingKey{
 	{"worker_reruns", false, settingField{setReruns, rerunsText}},
@@ -48,6 +51,7 @@ var SettingKeys = []SettingKey{
 	{"worker_pace", false, switchField(func(s *Settings) *bool { return &s.Pace })},
 	{"worker_load_timeout", false, timeField(0, func(s *Settings) *int64 { return &s.LoadTimeoutMS })},
 	{"worker_event_timeout", false, timeField(time.Millisecond, func(s *Settings) *int64 { return &s.EventTimeoutMS })},
+	{KeyReplay, true, settingField{setReplay, replayText}},
 	{"worker_start_timeout", true, timeField(time.Millisecond, func(s *Settings) *int64 { return &s.StartTimeoutMS })},
 	{"worker_drain_timeout", true, timeField(time.Millisecond, func(s *Settings) *int64 { return &s.DrainTimeoutMS })},
 	{"worker_quiet_timeout", true, timeField(0, func(s *Settings) *int64 { return &s.QuietTimeoutMS })},
@@ -69,6 +73,16 @@ func setReruns(s *Settings, value string) error {
 }
 
 func rerunsText(s *Settings) string { return cmp.Or(s.Reruns, RerunsCrash) }
+
+func setReplay(s *Settings, value string) error {
+	if !slices.Contains([]string{ReplayCurrent, ReplayAll, ReplayNone}, value) {
+		return fmt.Errorf("invalid value %q: must be current, all or none", value)
+	}
+	s.Replay = value
+	return nil
+}
+
+func replayText(s *Settings) string { return cmp.Or(s.Replay, ReplayAll) }
 
 func switchField(of func(*Settings) *bool) settingField {
 	return settingField{

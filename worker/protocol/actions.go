@@ -6,13 +6,15 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/worker/link"
+	"github.com/botnode/botnode/worker/lookahead"
 )
 
 // Action is something that the host has decided, and that its caller has to carry out or take note of. It is one of the
 // types in this file. Host.Actions returns them.
 type Action any
 
-// Conn is the caller's handle for a link or a gateway connection. The host only compares it and hands it back.
+// Conn is the caller's handle for a link, a gateway connection or a request. The host only compares it and hands it
+// back.
 type Conn any
 
 // These actions take time. If one has a Call, the caller has to end it with Call.End, within a bounded time.
@@ -86,6 +88,8 @@ type (
 	Close struct{ Conn Conn }
 	// Wake tells a gateway connection to call Stream.Take.
 	Wake struct{ Conn Conn }
+	// Respond ends the wait that WorkerCopy.AwaitChange has begun for a request.
+	Respond struct{ Request Conn }
 )
 
 // StepSoon asks for a Step after a link.OpBegan, which is the one input that otherwise needs none.
@@ -125,6 +129,12 @@ type (
 		Copy       uint64
 		Entry      *fsm.Entry
 		WorkerDown bool
+	}
+	// Superseded says that an event of a backlog only updates the cache.
+	Superseded struct {
+		Copy  uint64
+		Entry *fsm.Entry
+		Why   lookahead.Reason
 	}
 	// Unanswered says that a canary fails because it hasn't answered a command. That belongs in the list of errors.
 	Unanswered struct {

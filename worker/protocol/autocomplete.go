@@ -28,7 +28,7 @@ func (d *delivery) sendAutocompletionsAhead(v *view) {
 		}
 		if stream := d.connections.forEvent(e); stream != nil {
 			in.run.stage = sentAhead
-			stream.push(Item{Entry: e, Ahead: true})
+			stream.push(Item{Entry: stream.ahead.Refresh(e), Ahead: true})
 		}
 	}
 }

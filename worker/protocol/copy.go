@@ -179,7 +179,7 @@ func (c *copyBase) markRunning(v *view, e *Event) {
 
 // send queues an event for its connection, in the mode run or hold, and adds it to the open events.
 func (c *copyBase) send(e *Event, mode string) {
-	e.stream.pushEvent(e.Entry, c.cursor.tag(e.Pos, mode))
+	e.stream.pushEvent(e.Entry, mode)
 	c.events.add(e)
 }
 

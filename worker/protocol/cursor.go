@@ -163,16 +163,24 @@ const (
 	modeRun = "run"
 	// modeHold has the listeners' calls kept until an order says to run or drop the event.
 	modeHold = "hold"
+	// modeMute has only the library's cache updated.
+	modeMute = "mute"
+	// modeFeed is like modeMute, but the collectors of a lingering copy get the event too.
+	modeFeed = "feed"
 )
 
 var (
-	// mutedTag has only the library's cache updated.
 	mutedTag = []byte(`{"mode":"mute"}`)
-	// feedTag is like mutedTag, but the collectors of a lingering copy get the event too.
-	feedTag = []byte(`{"mode":"feed"}`)
+	feedTag  = []byte(`{"mode":"feed"}`)
 )
 
-// tag returns the tag of an event in the mode run or hold.
+// tag returns the tag of the event at a position.
 func (c *cursor) tag(pos uint64, mode string) []byte {
+	switch mode {
+	case modeMute:
+		return mutedTag
+	case modeFeed:
+		return feedTag
+	}
 	return fmt.Appendf(nil, `{"pos":%d,"key":"%s-%d","mode":%q}`, pos, c.keyPrefix, pos, mode)
 }

@@ -326,7 +326,8 @@ func (d deferrer) deferAfter(in *Interaction) (limit, least time.Duration, neede
 	case run.HasOwner: // the owner is about to begin it, unless it is busy
 		return deferral.After, beatEvery, true
 	}
-	return deferral.After, 0, true // no copy serves
+	// No copy serves.
+	return deferral.After, 0, d.list.defersForClients || !d.host.isNeverReplayed(d.bot, in)
 }
 
 // isBacklog reports whether a running event is work from a backlog. An event that waits for a user is not: it may run

@@ -97,9 +97,9 @@ func (l *lingering) take(v *view, entry *fsm.Entry) bool {
 	// A muted event only updates the library's cache. A fed event also reaches the collectors, the listeners that wait
 	// for a user. They must not see the deletion of a stub, a deferral's leftover message, which would end them.
 	if v.deletesStub(entry) {
-		stream.pushEvent(entry, mutedTag)
+		stream.pushEvent(entry, modeMute)
 	} else {
-		stream.pushEvent(entry, feedTag)
+		stream.pushEvent(entry, modeFeed)
 	}
 	return true
 }

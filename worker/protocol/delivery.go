@@ -77,6 +77,7 @@ func (d *delivery) follow(v *view) (more bool) {
 	}
 	if d.cursor.read == v.bot.LastPos && !waits {
 		d.endCatchUp()
+		d.copy.superseding.forgetBacklog()
 	} else {
 		d.sendAutocompletionsAhead(v)
 	}
@@ -137,9 +138,7 @@ func (d *delivery) takeWithAddon(v *view, entry *fsm.Entry) bool {
 		return true
 	}
 	if v.needsNoRun(entry) || d.copy.voice.isAboutGhost(entry) {
-		if updatesCache(entry) {
-			stream.pushEvent(entry, mutedTag)
-		}
+		stream.pushMuted(entry)
 		return true
 	}
 	e := &Event{Entry: entry, stream: stream}
@@ -148,6 +147,14 @@ func (d *delivery) takeWithAddon(v *view, entry *fsm.Entry) bool {
 		return true
 	}
 	if d.copy.interactions.skipIfStale(v, entry) {
+		return true
+	}
+	isSkipped, isKnown := d.copy.superseding.skipIfOver(v, entry)
+	if !isKnown {
+		return false
+	}
+	if isSkipped {
+		stream.pushMuted(entry)
 		return true
 	}
 	if d.leavesToOlderCopy(e) {
@@ -169,7 +176,14 @@ func (d *delivery) takeWithoutAddon(v *view, entry *fsm.Entry) bool {
 	if !v.owns(entry.Pos) {
 		return false
 	}
-	return d.copy.interactions.skipIfStale(v, entry) || d.beginAndSend(v, &Event{Entry: entry, stream: stream})
+	if d.copy.interactions.skipIfStale(v, entry) {
+		return true
+	}
+	isSkipped, isKnown := d.copy.superseding.skipIfOver(v, entry)
+	if !isKnown {
+		return false
+	}
+	return isSkipped || d.beginAndSend(v, &Event{Entry: entry, stream: stream})
 }
 
 // updatesCache reports whether a library needs an event even if no listener is called for it. It doesn't need an

@@ -39,6 +39,8 @@
 // Its other components are these:
 //
 //	addons       the links to the add-ons, and whether they report on events
+//	ownChanges   the responses that wait until the program has read the events of its own changes
+//	superseding  which events of a backlog are over, and only update the cache
 //	requests     whether the program is making requests
 //	voiceJoins   the voice channels that the copy has joined, or has claimed from an earlier copy
 //	quietWait    a restart's wait for a quiet moment

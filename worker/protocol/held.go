@@ -12,7 +12,7 @@ type heldOutcome uint8
 
 const (
 	heldStays   heldOutcome = iota // nothing is decided yet
-	heldDropped                    // the event is finished elsewhere, or too old
+	heldDropped                    // the event is finished elsewhere, too old, or superseded
 	heldBegun                      // the copy runs the event now
 	heldWaits                      // the copy is to run the event, but not yet; later events wait behind it
 )
@@ -64,6 +64,13 @@ func (d *delivery) settleHeld(v *view, e *Event, earlierWaits bool) heldOutcome 
 		return heldStays
 	}
 	if d.copy.interactions.skipIfStale(v, e.Entry) {
+		return heldDropped
+	}
+	isSkipped, isKnown := d.copy.superseding.skipIfOver(v, e.Entry)
+	if !isKnown {
+		return heldWaits
+	}
+	if isSkipped {
 		return heldDropped
 	}
 	if d.leavesToOlderCopy(e) {

@@ -28,6 +28,7 @@ type rig struct {
 	onSync     func() // applies what the host has missed; may be nil
 	skipped    int    // interactions
 	slowStarts int
+	responses  int
 	// voiceRequests are those that the host itself has sent: true for one to join, false for one to leave.
 	voiceRequests []bool
 	// addonConfirms means that the add-on of a program that logs in can confirm the beginnings of events.
@@ -98,6 +99,8 @@ func (r *rig) carryOut(action Action) {
 		a.End(fsm.Result{}, true)
 	case SlowStart:
 		r.slowStarts++
+	case Respond:
+		r.responses++
 	case Skipped:
 		r.skipped++
 	case interface{ End(fsm.Result, bool) }:

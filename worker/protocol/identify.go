@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/worker/lookahead"
 )
 
 // This file has the steps of a worker's IDENTIFY, which the interface Copy lists, and the end of its connections.
@@ -69,6 +70,7 @@ func (c *WorkerCopy) Begin(o Origin) {
 		c.forgetLastLogin()
 	}
 	c.cursor.set(o)
+	c.superseding.noteLogin(o.Last)
 }
 
 // forgetLastLogin resets all that refers to the events and pings of the connections before a logout.
@@ -82,6 +84,8 @@ func (c *WorkerCopy) forgetLastLogin() {
 	c.events = openEvents{}
 	c.life.probe = probe{}
 	c.connections.lastPing = 0
+	c.connections.changePing = 0
+	c.ownChanges.waiting = lookahead.Changes{}
 	c.life.startup.forgetConnections()
 	c.voice.voice = voice{} // without botnode, the logout would have ended the voice connections
 }

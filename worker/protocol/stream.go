@@ -8,6 +8,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/events/jsonscan"
+	"github.com/botnode/botnode/worker/lookahead"
 )
 
 // Identify is what a gateway connection asks for in its IDENTIFY.
@@ -53,6 +54,7 @@ type Stream struct {
 	link    *addonLink
 	loading loading
 
+	ahead    lookahead.SentAhead
 	queue    []Item
 	lastPong uint64 // the highest number of a ping that the client has answered
 	over     bool   // the connection has to end
@@ -83,6 +85,9 @@ func (s *Stream) Take() (items []Item, over bool) {
 
 // CaughtUp reports whether the connection has taken all items, and its copy has reached the journal's end once.
 func (s *Stream) CaughtUp() bool { return len(s.queue) == 0 && s.copy.cursor.caughtUp }
+
+// HasTaken reports whether the connection has taken all its events up to a position.
+func (s *Stream) HasTaken(pos uint64) bool { return len(s.queue) == 0 && s.copy.cursor.read >= pos }
 
 // NoteGuildsWritten records that the connection has taken another batch of its guilds. A large bot may need minutes for
 // all of them, and its start advances meanwhile.
@@ -118,17 +123,45 @@ func (s *Stream) push(it Item) {
 		s.copy.host.emit(Wake{s.conn})
 	}
 	s.queue = append(s.queue, it)
+	if it.Entry != nil && lookahead.ChangesGuild(it.Type) {
+		s.copy.connections.changePing = s.copy.connections.lastPing + 1
+	}
 }
 
-// pushEvent queues an event of the journal.
-func (s *Stream) pushEvent(e *fsm.Entry, tag []byte) {
+// pushEvent queues an event of the journal in its turn.
+func (s *Stream) pushEvent(e *fsm.Entry, mode string) {
+	if s.ahead.Reach(e.Pos) { // the add-on holds the event already
+		switch mode {
+		case modeRun:
+			s.order(orders{Run: []uint64{e.Pos}})
+		case modeMute, modeFeed:
+			s.order(orders{Drop: []uint64{e.Pos}})
+		}
+		return
+	}
 	// When the bot begins a new session, Discord sends its guilds again. A library accepts a guild that it knows
 	// already only if it believes the guild to be unavailable. So it first gets a GUILD_DELETE which says that.
 	if e.Type == discord.EventGuildCreate && string(jsonscan.Get(e.Raw, "unavailable")) == "false" {
 		raw := fmt.Appendf(nil, `{"id":"%d","unavailable":true}`, e.Guild)
 		s.push(Item{Entry: &fsm.Entry{Type: discord.EventGuildDelete, Guild: e.Guild, Raw: raw}, Tag: mutedTag})
 	}
-	s.push(Item{Entry: e, Tag: tag})
+	s.push(Item{Entry: s.ahead.Refresh(e), Tag: s.copy.cursor.tag(e.Pos, mode)})
+	for _, again := range s.ahead.UndoneBy(e) {
+		s.push(Item{Entry: again, Tag: mutedTag, Ahead: true})
+	}
+}
+
+// pushMuted queues an event for which no listener is called, if the library's cache needs it.
+func (s *Stream) pushMuted(e *fsm.Entry) {
+	if updatesCache(e) {
+		s.pushEvent(e, modeMute)
+	}
+}
+
+// pushAhead queues a change before its turn. Its listeners wait for pushEvent.
+func (s *Stream) pushAhead(e *fsm.Entry) {
+	s.ahead.Add(e)
+	s.push(Item{Entry: e, Tag: s.copy.cursor.tag(e.Pos, modeHold), Ahead: true})
 }
 
 // eventOrders is the type of the dispatch that carries orders.

@@ -118,7 +118,7 @@ func (j *voiceJoins) sendAnswersAhead(v *view) {
 		if stream == nil || isMuted && !updatesCache(e) {
 			continue
 		}
-		item := Item{Entry: e, Ahead: true}
+		item := Item{Entry: stream.ahead.Refresh(e), Ahead: true}
 		if isMuted {
 			item.Tag = mutedTag
 		}

@@ -31,6 +31,8 @@ type WorkerCopy struct {
 
 	addons       addons
 	delivery     delivery
+	ownChanges   ownChanges
+	superseding  superseding
 	interactions interactionRuns
 	life         lifecycle
 	voice        voiceJoins
@@ -88,6 +90,8 @@ func (h *Host) newWorker(s *Supervisor, ref fsm.ConsumerRef, id uint64, settings
 	}
 	shared := component{copyBase: &c.copyBase, copy: c, supervisor: s, settings: &c.settings, addons: &c.addons}
 	c.delivery = delivery{component: shared}
+	c.ownChanges = ownChanges{component: shared}
+	c.superseding = superseding{component: shared}
 	c.interactions = interactionRuns{component: shared}
 	c.life = lifecycle{component: shared, startup: startup{beganAt: h.at.Now}}
 	c.voice = voiceJoins{component: shared}
@@ -157,10 +161,13 @@ func (c *WorkerCopy) serve(state *fsm.State) {
 	c.autoRestart.check(&v)
 	c.checkQuietWait(&v)
 	c.delivery.followAllow(&v)
+	c.superseding.noteAbsence(&v)
 	more := false
 	if !c.life.login.hasUnexplainedClose() {
 		more = c.follow(&v)
 	}
+	c.ownChanges.step(&v)
+	c.superseding.reportCount(&v)
 	c.delivery.lowerUnusedAllowance(&v)
 	c.interactions.awaited.committedSeq = v.me.Awaited().Seq
 	c.interactions.updateAwaited()

@@ -69,7 +69,9 @@ func classOf(r *Record) class {
 	return seen
 }
 
-func (s Skip) failed() bool { return s.Reason != NoHandler && s.Reason != Filtered }
+func (s Skip) failed() bool {
+	return s.Reason != NoHandler && s.Reason != Filtered && !s.Reason.IsSuperseded()
+}
 
 // slow is the time after which an unfinished run is recorded as Running or Queued. Such a record has the class acted.
 // The record of a slow run's end gets the same class, because if it expired first, the run would seem never to have

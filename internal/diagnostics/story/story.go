@@ -88,6 +88,20 @@ const (
 	BotStopped Reason = "bot_stopped"
 )
 
+// The reasons for which an event that has waited for a worker only updates its cache. Package worker/lookahead explains
+// them.
+const (
+	Undone    Reason = "undone"
+	Replaced  Reason = "replaced"
+	NewerChat Reason = "newer_chat"
+	ReplayOff Reason = "replay_off"
+)
+
+// IsSuperseded reports whether the reason is one of those four.
+func (r Reason) IsSuperseded() bool {
+	return r == Undone || r == Replaced || r == NewerChat || r == ReplayOff
+}
+
 // Run is one attempt of one handler, or one delivery to a worker.
 type Run struct {
 	Handler string

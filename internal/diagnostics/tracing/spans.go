@@ -63,7 +63,8 @@ func (t *Tracer) emitArrival(ctx context.Context, span trace.Span, r *story.Reco
 	skippedInItsTurn := false
 	if len(a.Skipped) > 0 {
 		reason := a.Skipped[0].Reason
-		skippedInItsTurn = reason == story.TooOld || reason == story.WorkerDown || reason == story.BotStopped
+		skippedInItsTurn = reason == story.TooOld || reason == story.WorkerDown || reason == story.BotStopped ||
+			reason.IsSuperseded()
 	}
 	hasHadItsTurn := len(r.Runs) > 0 || skippedInItsTurn
 	if len(a.Wanted) == 0 && hasHadItsTurn {

@@ -63,7 +63,7 @@ var closed = map[string][]string{
 	"shard/protocol": {"discord", "fsm", "internal", "shard/succession"},
 	"worker/protocol": {
 		"discord", "fsm", "internal/events/deferral", "internal/diagnostics/errpattern", "internal/events/jsonscan",
-		"internal/events/origin", "internal/base/plural", "worker/link",
+		"internal/events/origin", "internal/base/plural", "worker/link", "worker/lookahead",
 	},
 	"shard/succession": {},
 	"shard/silence":    {},
@@ -118,7 +118,7 @@ func forbidden(pkg, imported string) string {
 }
 
 // pureRules are pure, too, but for the durations that they count with.
-var pureRules = []string{"shard/protocol", "shard/succession", "shard/silence", "worker/protocol"}
+var pureRules = []string{"shard/protocol", "shard/succession", "shard/silence", "worker/protocol", "worker/lookahead"}
 
 // isPure is true for the packages of the replicated state.
 func isPure(pkg string) bool { return under(pkg, "fsm") || under(pkg, "cache") }

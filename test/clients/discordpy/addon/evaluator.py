@@ -28,12 +28,6 @@ async def on_ready() -> None:
     print("ready", flush=True)
 
 
-async def create_and_find_role():
-    guild = client.guilds[0]
-    role = await guild.create_role(name="muted")
-    print("found" if guild.get_role(role.id) else "missing", flush=True)
-
-
 def fail_in_a_library():
     parsed = concurrent.futures.ThreadPoolExecutor().submit(int, "not a number")
     log.error("like a reconnect, this passes through none of the program's code", exc_info=parsed.exception())
@@ -47,7 +41,6 @@ def fail(times):
             log.makeRecord("bot", logging.ERROR, "", 0, "", (), sys.exc_info())  # faster than printing it
 
 
-NAMES["create_and_find_role"] = create_and_find_role
 NAMES.update(fail=fail, fail_in_a_library=fail_in_a_library, contextvars=contextvars)
 
 

@@ -145,8 +145,6 @@ class Node:
         await self.answering.wait()
         if route.endswith("/callback"):
             return _json({"interaction": {"id": "30", "type": 3}})
-        if route.endswith("/roles"):
-            return _json({"id": "98", "name": "muted", "permissions": "0", "position": 1, "color": 0})
         return _json(message(99, "answer", BOT))
 
     async def _serve_gateway(self, request):

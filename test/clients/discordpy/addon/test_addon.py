@@ -97,12 +97,6 @@ class WithNode(unittest.IsolatedAsyncioTestCase):
 
 
 class Worker(WithNode):
-    async def test_a_new_role_is_cached_at_once(self):
-        await self.launch(HERE / "evaluator.py")
-        await self.prints("ready")
-        await self.say(1, "create_and_find_role()")
-        await self.prints("found")
-
     async def test_an_event_is_open_until_its_tasks_have_ended(self):
         await self.start()
         self.assertEqual(self.node.tokens, [KEY])

@@ -11,7 +11,7 @@ import importlib
 import weakref
 from typing import Any
 
-from . import background, caught, names, program, ready, redirect, reruns, roles, schedulers, timers, voice, waits
+from . import background, caught, names, program, ready, redirect, reruns, schedulers, timers, voice, waits
 from .connection import Connection
 from .deploy import Deploy
 from .environment import IS_EXEC, KEY, URL
@@ -85,7 +85,6 @@ def hook(package: Any) -> None:
     _count_failures(package)
     caught.watch(link)
     background.watch(link)
-    roles.cache_new_roles(package)
     package.Client.before_identify_hook = _identify_at_once
 
 

@@ -1,0 +1,116 @@
+package lookahead
+
+import (
+	"bytes"
+	"slices"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+)
+
+// Changes lists the waiting events that change guilds, and chooses those that overtake the others after a Write. Its
+// zero value has read nothing.
+type Changes struct {
+	// read is the position up to which the journal has been listed.
+	read  uint64
+	lists map[listKey][]*change
+}
+
+// listKey names the changes of one member, or if user is 0 those of the rest of a guild.
+type listKey struct{ guild, user discord.Snowflake }
+
+// change is an event that hasn't overtaken the others.
+type change struct {
+	object
+	pos uint64
+	// uncaches means that libraries drop the object from their caches.
+	uncaches bool
+	// lastNeededAt is the result of lastNeed, once wasSearched is set.
+	lastNeededAt uint64
+	wasSearched  bool
+}
+
+// Take returns the events after a position that a worker needs to see a Write, in the order in which to send them, and
+// no more than a limit. These are the changes of the member that the Write names, and those of the guild's roles,
+// channels and other lists, since objects refer to each other. Each event is returned only once.
+func (c *Changes) Take(b *fsm.Bot, after uint64, w Write, limit int) (entries []*fsm.Entry) {
+	c.readJournal(b, after)
+	for _, key := range slices.Compact([]listKey{{w.Guild, 0}, {w.Guild, w.target}}) {
+		mustWait := map[object]bool{} // the changes of one object keep their order
+		c.lists[key] = slices.DeleteFunc(c.lists[key], func(waiting *change) (isOver bool) {
+			e, isKept := b.Retained(waiting.pos)
+			if waiting.pos <= after || !isKept || e.Blanked() {
+				return true
+			}
+			if len(entries) >= limit || mustWait[waiting.object] || !waiting.mayOvertake(b, after, w) {
+				mustWait[waiting.object] = true
+				return false
+			}
+			entries = append(entries, e)
+			return true
+		})
+	}
+	return entries
+}
+
+func (c *Changes) readJournal(b *fsm.Bot, after uint64) {
+	if after >= c.read {
+		c.lists = map[listKey][]*change{}
+	}
+	for e := range b.RetainedFrom(max(c.read, after) + 1) {
+		if !eventTypes[e.Type].kind.isPartOfGuild() {
+			continue
+		}
+		s, isKnown := subjectOf(e)
+		isOwnVoiceState := s.kind == voiceState && s.id == b.Cache().SelfID() // a voice client can't wait for its turn
+		if !isKnown || isOwnVoiceState {
+			continue
+		}
+		key := listKey{guild: e.Guild}
+		if s.kind == member || s.kind == voiceState {
+			key.user = s.id
+		}
+		isArchived := string(valueAt(e.Raw, "thread_metadata.archived")) == "true"
+		uncaches := isArchived || (s.effect == removes && s.kind != voiceState)
+		c.lists[key] = append(c.lists[key], &change{object: s.object, pos: e.Pos, uncaches: uncaches})
+	}
+	c.read = b.LastPos
+}
+
+// mayOvertake reports whether a change may go ahead. A removal does so only for the Write that names its object, and
+// only if no waiting event needs that object: a library would drop such an event, or would cache the object again.
+func (c *change) mayOvertake(b *fsm.Bot, after uint64, w Write) bool {
+	// A GUILD_UPDATE has all roles, and so acts like the removal of each role that was deleted before it.
+	editsGuild := w.target == w.Guild
+	switch {
+	case c.kind == guildSettings:
+		return editsGuild
+	case !c.uncaches || (c.kind == role && editsGuild):
+		return true
+	case c.id != w.target:
+		return false
+	}
+	if !c.wasSearched {
+		c.lastNeededAt = c.lastNeed(b, after)
+		c.wasSearched = true
+	}
+	return c.lastNeededAt <= after
+}
+
+// lastNeed returns the position of the last event between after and the change that refers to its object, or 0.
+func (c *change) lastNeed(b *fsm.Bot, after uint64) (pos uint64) {
+	id := []byte(`"` + c.id.String() + `"`)
+	for e := range b.RetainedFrom(after + 1) {
+		if e.Pos >= c.pos {
+			break
+		}
+		reportsTheRemoval := e.Type == discord.EventGuildBanAdd || e.Type == discord.EventGuildAuditLogEntryCreate
+		if e.Guild != c.guild || reportsTheRemoval || !bytes.Contains(e.Raw, id) {
+			continue
+		}
+		if s, _ := subjectOf(e); s.id != c.id || !s.kind.isPartOfGuild() { // its own changes go ahead with it
+			pos = e.Pos
+		}
+	}
+	return pos
+}

@@ -1,0 +1,188 @@
+package protocol
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/worker/link"
+	"github.com/botnode/botnode/worker/lookahead"
+)
+
+// commitAll commits events of the form "TYPE FIELDS", which have single quotes for double ones.
+func (r *rig) commitAll(texts ...string) {
+	for _, text := range texts {
+		name, fields, _ := strings.Cut(strings.ReplaceAll(text, "'", `"`), " ")
+		r.commitWith(name, r.now, fields+",")
+	}
+}
+
+const (
+	memberChats   = "MESSAGE_CREATE 'author':{'id':'5'},'member':{'roles':[]}"
+	memberChanges = "GUILD_MEMBER_UPDATE 'user':{'id':'5'},'roles':['2']"
+	memberLeaves  = "GUILD_MEMBER_REMOVE 'user':{'id':'5'}"
+	roleIsMade    = "GUILD_ROLE_CREATE 'role':{'id':'2'}"
+)
+
+func (r *rig) superseded() (count int) {
+	r.m.View(func(_ uint64, s *fsm.State) { count = int(s.Bot(rigWorker.Bot).Superseded) })
+	return count
+}
+
+func TestWhichEventsOfAnOutageRun(t *testing.T) {
+	chat := []string{memberChats, memberChats, memberChats}
+	for name, tt := range map[string]struct {
+		replay string
+		events []string
+		waited time.Duration
+		run    int
+	}{
+		"recent chat":     {link.ReplayCurrent, chat, 4 * time.Second, 3},
+		"old chat":        {link.ReplayCurrent, chat, 6 * time.Second, 1},
+		"much chat":       {link.ReplayCurrent, slices.Repeat(chat, lookaheadPage), 6 * time.Second, 1},
+		"undone":          {link.ReplayCurrent, []string{memberChats, memberLeaves}, time.Second, 1},
+		"undone, in time": {link.ReplayCurrent, []string{memberChats, memberLeaves}, 0, 2},
+		"all":             {link.ReplayAll, chat, time.Minute, 3},
+		"an older run":    {"", chat, time.Minute, 3},
+		"none":            {link.ReplayNone, chat, 2 * time.Second, 0},
+	} {
+		for _, paced := range []bool{true, false} {
+			r := newOutage(link.Settings{Replay: tt.replay, Pace: paced})
+			r.commitAll(tt.events...)
+			r.run(tt.waited)
+			p := r.login(link.Message{}, 0)
+			p.pass(100 * time.Millisecond)
+			r.say() // a new event always runs
+			p.pass(100 * time.Millisecond)
+			left := len(tt.events) - tt.run
+			if len(r.began) != tt.run+1 || p.muted != left || r.superseded() != left {
+				t.Errorf("%s: %d events ran, %d were muted, %d counted", name, len(r.began), p.muted, r.superseded())
+			}
+		}
+	}
+}
+
+func TestBotThatWasNotAwayGetsEveryEvent(t *testing.T) {
+	r := newOutage(link.Settings{Replay: link.ReplayCurrent, Pace: true})
+	p := r.login(link.Message{}, 0)
+	r.run(time.Second)
+	r.commitAll(slices.Repeat([]string{memberChats}, 2*PageSize)...)
+	r.run(8 * time.Second) // the program reads nothing
+	p.pass(time.Second)
+	for range 3 { // Discord replays them after a resume
+		r.commitWith(discord.EventMessageCreate, r.now-7*time.Second, `"author":{"id":"5"},`)
+	}
+	p.pass(time.Second)
+	if len(r.began) != 2*PageSize+3 {
+		t.Errorf("%d events ran, and %d were superseded", len(r.began), r.superseded())
+	}
+}
+
+func TestChatThatDiscordReplaysAfterTheStartIsSuperseded(t *testing.T) {
+	r := newOutage(link.Settings{Replay: link.ReplayCurrent, Pace: true})
+	p := r.login(link.Message{}, 0)
+	for range 3 {
+		p.pass(50 * time.Millisecond)
+		r.commitWith(discord.EventMessageCreate, r.now-20*time.Second, `"author":{"id":"5"},`)
+	}
+	p.pass(time.Second)
+	if len(r.began) != 1 {
+		t.Errorf("%d events ran", len(r.began))
+	}
+}
+
+// write has Discord accept a request of the program.
+func (p *program) write(path string) {
+	w, _ := lookahead.ParseWrite(http.MethodPatch, path)
+	p.copy.AwaitChange(w, nil)
+	p.run(0)
+}
+
+// describeQueue empties the connection's queue, and returns what the add-on is to do with which event. The first event
+// of the test has the number 1.
+func (p *program) describeQueue(before uint64) string {
+	var words []string
+	items, _ := p.copy.connections.streams[0].Take()
+	for _, it := range items {
+		var read struct {
+			Mode string
+			Run  []uint64
+		}
+		if it.Tag != nil && json.Unmarshal(it.Tag, &read) == nil {
+			words = append(words, fmt.Sprint(read.Mode, it.Pos-before))
+		} else if it.Entry != nil && json.Unmarshal(it.Raw, &read) == nil && read.Run != nil {
+			words = append(words, fmt.Sprint("call", read.Run[0]-before))
+		}
+	}
+	return strings.Join(words, " ")
+}
+
+func TestWhichChangesOvertakeABacklog(t *testing.T) {
+	const ofMember, ofRoles = "/guilds/1/members/5", "/guilds/1/roles"
+	const roleIsDeleted = "GUILD_ROLE_DELETE 'role_id':'2'"
+	for _, tt := range []struct {
+		path         string
+		events       []string
+		ahead, later string
+	}{
+		{ofMember, []string{memberChats, roleIsMade, memberChanges}, "hold2 hold3", "run1 call2 call3"},
+		{ofRoles, []string{memberChanges, roleIsMade, roleIsDeleted}, "hold2", "run1 call2 run3"},
+		{ofRoles + "/2", []string{roleIsMade, roleIsDeleted}, "hold1 hold2", "call1 call2"},
+		{ofMember, []string{memberChanges, memberLeaves}, "hold1 hold2", "call1 call2"},
+		{ofMember, []string{memberChats, memberLeaves, memberChanges}, "", "run1 run2 run3"},
+		{ofRoles, []string{"GUILD_UPDATE 'roles':[]", roleIsMade}, "hold2", "run1 mute2 call2"},
+		{"/guilds/9/roles", []string{roleIsMade}, "", "run1"},
+	} {
+		for _, eventIsLate := range []bool{false, true} {
+			r := newOutage(link.Settings{LoadTimeoutMS: 30_000})
+			p := r.login(link.Message{Busy: true}, 0)
+			before := p.copy.cursor.read
+			if eventIsLate {
+				p.write(tt.path)
+			}
+			r.commitAll(tt.events...)
+			if !eventIsLate {
+				p.write(tt.path)
+			}
+			r.run(0)
+			ahead := p.describeQueue(before)
+			p.copy.Handle(nil, link.Message{Op: link.OpReady, Shards: []int{0}})
+			r.run(0)
+			if later := p.describeQueue(before); ahead != tt.ahead || later != tt.later {
+				t.Errorf("%s, %q: %q, and then %q", tt.path, tt.events, ahead, later)
+			}
+		}
+	}
+}
+
+func TestResponseWaitsUntilTheProgramHasReadTheChange(t *testing.T) {
+	r := newOutage(link.Settings{})
+	p := r.login(link.Message{}, 0)
+	want := func(responses int, when string) {
+		t.Helper()
+		if r.responses != responses {
+			t.Fatalf("%d responses %s", r.responses, when)
+		}
+	}
+	r.commitAll(memberChats)
+	p.write("/guilds/1/members/5")
+	want(1, "to a write without an event")
+
+	r.commitAll(memberChanges)
+	p.write("/guilds/1/members/5")
+	want(1, "before the program has read the event")
+	p.read()
+	r.run(0)
+	want(2, "after that")
+
+	r.commitAll(memberChanges)
+	p.write("/guilds/1/members/5")
+	r.run(longestChangeWait)
+	want(3, "to a program that is blocked")
+}
