@@ -38,9 +38,10 @@ const (
 
 var (
 	// noCause matches the lines that Node.js, npm and Python print around an error's message, and that don't name the
-	// error's cause: the frames of a stack, which are indented, headings and trailers, and Node.js's warnings.
+	// error's cause: the frames of a stack, which are indented, headings and trailers, Node.js's warnings, and
+	// the add-on's line about a slow start.
 	noCause = regexp.MustCompile(`^(\s|\W*$|(/|node:|file:)\S*:\d+$|Node\.js v\d|Emitted '|Require stack:|- /|` +
-		`Traceback \(|The above exception |During handling of |npm (ERR!|error) |` +
+		`Traceback \(|The above exception |During handling of |npm (ERR!|error) |botnode: events waited |` +
 		`\(node:\d+\) (\[\w+\] )?\w*Warning: |\(Use .node --trace)`)
 	// location matches the file and the line number that Node.js or Python prints above a syntax error.
 	location    = regexp.MustCompile(`^(?:file:)?(/.*):(\d+)$|^\s+File "(.*)", line (\d+)$`)

@@ -125,6 +125,7 @@ func TestWarningsAndOldLinesAreNoCause(t *testing.T) {
 		time.Sleep(time.Minute)
 		o.keepIfCause("(node:12) [DEP0040] DeprecationWarning: punycode")
 		o.keepIfCause("(Use `node --trace-deprecation ...` to show where the warning was created)")
+		o.keepIfCause("botnode: events waited 1.4 s for the program to load: file operations (1.4 s)")
 		o.keepIfCause("Error: x")
 		if got := o.lastErrors(); got != "Error: x" {
 			t.Errorf("the cause is %q", got)

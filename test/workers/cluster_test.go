@@ -40,6 +40,9 @@ var nodeFlags = flag.String("bot.flags", "", "flags of `botnode start` for all n
 // workerOverlap is the flag with which a new process starts beside the old one.
 const workerOverlap = "--worker-overlap"
 
+// replayAll is a variable, since the benchmark also runs the last release, which would refuse the flag.
+const replayAll = "BOTNODE_WORKER_REPLAY=all"
+
 var nodes = []string{"joe", "mike", "robert"}
 
 // cluster is three nodes on a site.
@@ -98,8 +101,8 @@ func (c *cluster) add(id string, joining ...string) {
 	n := c.node(id)
 	n.Args = slices.Concat(joining, []string{"--cluster-tls"}, c.setup.flags, strings.Fields(*nodeFlags))
 	n.Env = append([]string{"DISCORD_TOKEN=" + c.Sim.Token(), "CALLS=" + c.calls.path}, c.setup.env...)
-	if c.setup.replaysAll { // the last release, which the benchmark runs too, would refuse the flag
-		n.Env = append(n.Env, "BOTNODE_WORKER_REPLAY=all")
+	if c.setup.replaysAll {
+		n.Env = append(n.Env, replayAll)
 	}
 	if c.setup.standby {
 		n.Args = append(n.Args, "--standby")

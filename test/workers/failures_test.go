@@ -178,7 +178,7 @@ func testRunLeavesASilentNode(t *testing.T, flags []string) {
 	c.supervisorFlags = flags
 	c.supervisor = s.spawn("run", c.Nodes["joe"].Machine, testproc.Options{
 		Args: slices.Concat(run, flags, []string{"--"}, command),
-		Env:  []string{"CALLS=" + c.calls.path},
+		Env:  []string{"CALLS=" + c.calls.path, replayAll},
 	})
 	_, undisturbed := s.direct("undisturbed", command, "QUIET=1")
 	c.serving()

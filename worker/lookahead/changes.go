@@ -12,8 +12,10 @@ import (
 // zero value has read nothing.
 type Changes struct {
 	// read is the position up to which the journal has been listed.
-	read  uint64
-	lists map[listKey][]*change
+	read uint64
+	// pruneAt is the position of the worker at which the lists are next pruned.
+	pruneAt uint64
+	lists   map[listKey][]*change
 }
 
 // listKey names the changes of one member, or if user is 0 those of the rest of a guild.
@@ -36,14 +38,14 @@ type change struct {
 func (c *Changes) Take(b *fsm.Bot, after uint64, w Write, limit int) (entries []*fsm.Entry) {
 	c.readJournal(b, after)
 	for _, key := range slices.Compact([]listKey{{w.Guild, 0}, {w.Guild, w.target}}) {
-		mustWait := map[object]bool{} // the changes of one object keep their order
+		mustWait := map[discord.Snowflake]bool{} // the changes of one id keep their order
 		c.lists[key] = slices.DeleteFunc(c.lists[key], func(waiting *change) (isOver bool) {
 			e, isKept := b.Retained(waiting.pos)
 			if waiting.pos <= after || !isKept || e.Blanked() {
 				return true
 			}
-			if len(entries) >= limit || mustWait[waiting.object] || !waiting.mayOvertake(b, after, w) {
-				mustWait[waiting.object] = true
+			if len(entries) >= limit || mustWait[waiting.id] || !waiting.mayOvertake(b, after, w) {
+				mustWait[waiting.id] = waiting.kind != guildSettings // the role @everyone has the same id
 				return false
 			}
 			entries = append(entries, e)
@@ -54,8 +56,9 @@ func (c *Changes) Take(b *fsm.Bot, after uint64, w Write, limit int) (entries []
 }
 
 func (c *Changes) readJournal(b *fsm.Bot, after uint64) {
-	if after >= c.read {
-		c.lists = map[listKey][]*change{}
+	if after >= c.pruneAt {
+		c.prune(after)
+		c.pruneAt = b.LastPos
 	}
 	for e := range b.RetainedFrom(max(c.read, after) + 1) {
 		if !eventTypes[e.Type].kind.isPartOfGuild() {
@@ -77,15 +80,25 @@ func (c *Changes) readJournal(b *fsm.Bot, after uint64) {
 	c.read = b.LastPos
 }
 
+// prune drops the changes up to a position. A worker may stay behind for ever, and never write to most members.
+func (c *Changes) prune(after uint64) {
+	kept := map[listKey][]*change{}
+	for key, list := range c.lists {
+		if list = slices.DeleteFunc(list, func(listed *change) bool { return listed.pos <= after }); len(list) > 0 {
+			kept[key] = list
+		}
+	}
+	c.lists = kept
+}
+
 // mayOvertake reports whether a change may go ahead. A removal does so only for the Write that names its object, and
 // only if no waiting event needs that object: a library would drop such an event, or would cache the object again.
 func (c *change) mayOvertake(b *fsm.Bot, after uint64, w Write) bool {
 	// A GUILD_UPDATE has all roles, and so acts like the removal of each role that was deleted before it.
-	editsGuild := w.target == w.Guild
 	switch {
 	case c.kind == guildSettings:
-		return editsGuild
-	case !c.uncaches || (c.kind == role && editsGuild):
+		return w.editsGuild
+	case !c.uncaches || (c.kind == role && w.editsGuild):
 		return true
 	case c.id != w.target:
 		return false

@@ -26,6 +26,10 @@ const (
 
 // Later knows which waiting events are superseded by later ones. Its zero value knows no events.
 type Later struct {
+	// ReplacesUpTo is the last position whose event replaces earlier ones. The later events include the changes that
+	// the bot makes during its backlog, which must not hide from it what others have changed.
+	ReplacesUpTo uint64
+
 	objects map[object]history
 }
 
@@ -35,6 +39,9 @@ type history struct {
 	// chatAt is set for a member, and channel, the newest voice channel, for a voice state.
 	chatAt  uint64
 	channel discord.Snowflake
+	// If isHalfMuted is set, the listeners have missed an event with the effect muted, and not yet its opposite.
+	isHalfMuted bool
+	muted       effect
 }
 
 // Add takes the journal's next event. self is the bot's user.
@@ -44,7 +51,11 @@ func (l *Later) Add(e *fsm.Entry, self discord.Snowflake) {
 		return
 	}
 	remove := func(h *history) { h.removedAt = e.Pos }
-	set := func(h *history) { h.setAt = e.Pos }
+	set := func(h *history) {
+		if e.Pos <= l.ReplacesUpTo {
+			h.setAt = e.Pos
+		}
+	}
 	switch {
 	case e.Type == discord.EventMessageCreate: // most events are messages, so they take no memory each
 		l.note(object{kind: typing, guild: e.Guild, id: s.user}, set)
@@ -57,6 +68,9 @@ func (l *Later) Add(e *fsm.Entry, self discord.Snowflake) {
 		}
 	case s.kind == voiceState:
 		l.note(s.object, func(h *history) { h.noteVoiceState(e) })
+		if s.effect != removes {
+			l.note(s.object, set)
+		}
 	case s.effect == removes:
 		l.note(s.object, remove)
 	default:
@@ -80,9 +94,6 @@ func (h *history) noteVoiceState(e *fsm.Entry) {
 	if now != h.channel {
 		h.removedAt = e.Pos
 	}
-	if now != 0 {
-		h.setAt = e.Pos
-	}
 	h.channel = now
 }
 
@@ -103,4 +114,29 @@ func (l *Later) Supersedes(e *fsm.Entry, guilds *cache.Cache) Reason {
 		return NewerChat
 	}
 	return ""
+}
+
+// NoteMuted records that no listener is called for an event.
+func (l *Later) NoteMuted(e *fsm.Entry) {
+	s, _ := subjectOf(e)
+	isToggle := s.kind == reaction || s.kind == pollVote || s.kind == interest || s.kind == ban
+	isMembership := (s.kind == member || s.kind == guild) && s.effect != updates
+	if !isToggle && !isMembership {
+		return
+	}
+	// A member who comes back has lost all roles, so that join has to run. And a new session repeats each guild.
+	isJoin := s.effect == creates && string(jsonscan.Get(e.Raw, "unavailable")) != "false"
+	beginsPair := (isToggle || isJoin) && !l.UndoesMuted(e)
+	l.note(s.object, func(h *history) {
+		h.isHalfMuted = beginsPair
+		h.muted = s.effect
+	})
+}
+
+// UndoesMuted reports whether an event only takes back a muted one. A bot that counts reactions must not see the
+// removal of a reaction that it hasn't counted.
+func (l *Later) UndoesMuted(e *fsm.Entry) bool {
+	s, _ := subjectOf(e)
+	h := l.objects[s.object]
+	return h.isHalfMuted && s.effect != updates && s.effect != h.muted
 }

@@ -40,7 +40,7 @@ func guildWith(permissions, inChannel int64) *cache.Cache {
 }
 
 func reasonFor(guilds *cache.Cache, texts ...string) Reason {
-	var l Later
+	l := Later{ReplacesUpTo: 3}
 	for i, text := range texts {
 		l.Add(event(i+1, text), botID)
 	}
@@ -95,7 +95,8 @@ func TestWhatSupersedesAnEvent(t *testing.T) {
 			{says + ",'referenced_message':{'author':{'id':'7'}}", saysMore},
 			{says + ",'webhook_id':'5'", saysMore}, {says + ",'type':8", saysMore},
 			{joins, changes}, {joins, joins}, {leaves, leaves}, {"GUILD_BAN_ADD 'user':{'id':'5'}", leaves},
-			{voice + "'3'", voice + "'3','self_mute':true"}, {clicks, clicks},
+			{voice + "'3'", voice + "'3','self_mute':true"}, {clicks, clicks}, {clicks + ",'type':5", deletes},
+			{changes, says, says, changes}, // the last one comes after the bot's return
 			{reacts, strings.Replace(unreacts, "'a'", "'b'", 1)}, {reacts, strings.Replace(unreacts, "'5'", "'6'", 1)},
 			{"MESSAGE_POLL_VOTE_ADD" + vote + "1", "MESSAGE_POLL_VOTE_REMOVE" + vote + "2"},
 			{"INVITE_CREATE 'code':'a'", "INVITE_DELETE 'code':'b'"},

@@ -64,7 +64,7 @@ func (a *SentAhead) UndoneBy(older *fsm.Entry) (again []*fsm.Entry) {
 		return nil
 	}
 	for _, e := range a.entries {
-		if e.Guild == older.Guild && isReplaced(eventTypes[e.Type].kind) {
+		if e.Pos > older.Pos && e.Guild == older.Guild && isReplaced(eventTypes[e.Type].kind) {
 			again = append(again, e)
 		}
 	}

@@ -208,13 +208,19 @@ func (s subject) dependencies(e *fsm.Entry) []object {
 		all = append(all, of(message, s.id))
 	case s.kind == interest:
 		all = append(all, of(scheduledEvent, s.id))
-	case e.Type == discord.EventInteractionCreate:
+	case e.Type == discord.EventInteractionCreate && !isForm(e):
 		all = append(all, of(message, idAt(e.Raw, "message.id")), of(message, idAt(e.Raw, "data.target_id")))
 	case s.kind == latestOfType || strings.HasPrefix(e.Type, "THREAD_"):
 		all = append(all, of(channel, s.id), of(channel, idAt(e.Raw, "parent_id")))
 	}
 	// An event that removes an object doesn't need that object.
 	return slices.DeleteFunc(all, func(o object) bool { return o.id == 0 || o == s.object })
+}
+
+// isForm reports whether an interaction is a submitted form, whose text counts even if its button is gone.
+func isForm(e *fsm.Entry) bool {
+	const modalSubmit = "5"
+	return string(jsonscan.Get(e.Raw, "type")) == modalSubmit
 }
 
 // emojiOf identifies the emoji of a reaction. A custom emoji's name may change, or be missing.

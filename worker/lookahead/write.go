@@ -16,6 +16,8 @@ type Write struct {
 	// target is the member, role, channel or other object that the path names; 0 for a list of them.
 	target      discord.Snowflake
 	targetsSelf bool
+	// editsGuild means that the request changes the guild's own fields.
+	editsGuild bool
 }
 
 // partsOfGuild are the routes below /guilds/{id} whose objects libraries cache.
@@ -53,7 +55,7 @@ func ParseWrite(method, path string) (w Write, isWrite bool) {
 		startsThread := segments[len(segments)-1] == "threads"
 		return Write{target: id(1)}, segment(2) == "" || segment(2) == "permissions" || startsThread
 	case segment(2) == "":
-		return Write{Guild: id(1), target: id(1)}, true
+		return Write{Guild: id(1), editsGuild: true}, true
 	}
 	w = Write{Guild: id(1), target: cmp.Or(id(3), id(4)), targetsSelf: segment(3) == "@me"}
 	return w, slices.Contains(partsOfGuild, segment(2))

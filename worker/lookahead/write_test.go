@@ -8,7 +8,8 @@ import (
 
 func TestParseWrite(t *testing.T) {
 	for request, want := range map[string]*Write{
-		"PATCH /guilds/1":                          {Guild: 1, target: 1},
+		"PATCH /guilds/1":                          {Guild: 1, editsGuild: true},
+		"PATCH /guilds/1/roles/1":                  {Guild: 1, target: 1},
 		"PATCH /guilds/1/members/5":                {Guild: 1, target: 5},
 		"PATCH /guilds/1/members/@me":              {Guild: 1, targetsSelf: true},
 		"PUT /guilds/1/members/5/roles/2":          {Guild: 1, target: 5},
@@ -47,7 +48,7 @@ func TestOlderEventsCarryTheChangesThatWereSentAhead(t *testing.T) {
 		"MESSAGE_CREATE 'author':{'id':'5','username':'old'},'member':{'nick':'old'},'referenced_message':null",
 		"MESSAGE_CREATE 'author':{'id':'6'},'member':{'nick':'other'},'mentions':[{'id':'5','member':{'nick':'old'}}]",
 		"MESSAGE_REACTION_ADD 'user_id':'5','member':{'nick':'old'}",
-		"INTERACTION_CREATE 'member':{'user':{'id':'5'},'nick':'old'},'channel':{'id':'3','name':'old'}",
+		"INTERACTION_CREATE 'member':{'user':{'id':'5','username':'old'}},'channel':{'id':'3','name':'old'}",
 		"INTERACTION_CREATE 'data':{'resolved':{'members':{'5':{'nick':'old'}},'roles':{'2':{'name':'old'}}}}",
 	}
 	for _, text := range texts {

@@ -17,8 +17,6 @@ type connections struct {
 	ofPart fsm.ShardList
 	// lastPing is the number of the last ping that was queued. Each ping goes to all connections.
 	lastPing uint64
-	// changePing is the number of the first ping after the last event that has changed a guild. It may not be sent yet.
-	changePing uint64
 }
 
 // add takes a new connection. If its shard has a connection already, the library has given up the old connection, and
@@ -101,14 +99,6 @@ func (c *connections) sendPing() uint64 {
 		s.push(Item{Ping: c.lastPing})
 	}
 	return c.lastPing
-}
-
-// pingAfterChanges returns the number of a ping that follows all changes of guilds so far, and sends it if need be.
-func (c *connections) pingAfterChanges() uint64 {
-	if c.changePing > c.lastPing {
-		c.sendPing()
-	}
-	return c.changePing
 }
 
 // allHaveAnswered reports whether each open connection has answered a ping, and so has read everything before it.

@@ -29,6 +29,7 @@ type rig struct {
 	skipped    int    // interactions
 	slowStarts int
 	responses  int
+	isCutOff   bool
 	// voiceRequests are those that the host itself has sent: true for one to join, false for one to leave.
 	voiceRequests []bool
 	// addonConfirms means that the add-on of a program that logs in can confirm the beginnings of events.
@@ -70,7 +71,8 @@ func (r *rig) run(d Time) {
 	end := r.now + d
 	for next := r.now; next <= end; {
 		r.now = next
-		r.m.View(func(_ uint64, s *fsm.State) { next = r.Step(Moment{Now: r.now, Wall: r.wall(), Contact: true}, s) })
+		at := Moment{Now: r.now, Wall: r.wall(), Contact: !r.isCutOff}
+		r.m.View(func(_ uint64, s *fsm.State) { next = r.Step(at, s) })
 		for _, a := range r.Actions() {
 			r.carryOut(a)
 			next = r.now

@@ -84,7 +84,6 @@ func (c *WorkerCopy) forgetLastLogin() {
 	c.events = openEvents{}
 	c.life.probe = probe{}
 	c.connections.lastPing = 0
-	c.connections.changePing = 0
 	c.ownChanges.waiting = lookahead.Changes{}
 	c.life.startup.forgetConnections()
 	c.voice.voice = voice{} // without botnode, the logout would have ended the voice connections

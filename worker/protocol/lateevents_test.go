@@ -27,6 +27,9 @@ const (
 	memberChats   = "MESSAGE_CREATE 'author':{'id':'5'},'member':{'roles':[]}"
 	memberChanges = "GUILD_MEMBER_UPDATE 'user':{'id':'5'},'roles':['2']"
 	memberLeaves  = "GUILD_MEMBER_REMOVE 'user':{'id':'5'}"
+	memberJoins   = "GUILD_MEMBER_ADD 'user':{'id':'5'}"
+	reacts        = "MESSAGE_REACTION_ADD 'message_id':'9','user_id':'5'"
+	unreacts      = "MESSAGE_REACTION_REMOVE 'message_id':'9','user_id':'5'"
 	roleIsMade    = "GUILD_ROLE_CREATE 'role':{'id':'2'}"
 )
 
@@ -48,6 +51,11 @@ func TestWhichEventsOfAnOutageRun(t *testing.T) {
 		"much chat":       {link.ReplayCurrent, slices.Repeat(chat, lookaheadPage), 6 * time.Second, 1},
 		"undone":          {link.ReplayCurrent, []string{memberChats, memberLeaves}, time.Second, 1},
 		"undone, in time": {link.ReplayCurrent, []string{memberChats, memberLeaves}, 0, 2},
+		"a short visit":   {link.ReplayCurrent, []string{memberJoins, memberChanges, memberLeaves}, time.Second, 0},
+		"a return":        {link.ReplayCurrent, []string{memberLeaves, memberJoins}, time.Minute, 1},
+		"on and off":      {link.ReplayCurrent, []string{reacts, unreacts}, time.Second, 0},
+		"off and on":      {link.ReplayCurrent, []string{unreacts, reacts}, time.Minute, 0},
+		"on, off and on":  {link.ReplayCurrent, []string{reacts, unreacts, reacts}, time.Minute, 1},
 		"all":             {link.ReplayAll, chat, time.Minute, 3},
 		"an older run":    {"", chat, time.Minute, 3},
 		"none":            {link.ReplayNone, chat, 2 * time.Second, 0},
@@ -74,6 +82,7 @@ func TestBotThatWasNotAwayGetsEveryEvent(t *testing.T) {
 	r.run(time.Second)
 	r.commitAll(slices.Repeat([]string{memberChats}, 2*PageSize)...)
 	r.run(8 * time.Second) // the program reads nothing
+	r.pause(2 * time.Second)
 	p.pass(time.Second)
 	for range 3 { // Discord replays them after a resume
 		r.commitWith(discord.EventMessageCreate, r.now-7*time.Second, `"author":{"id":"5"},`)
@@ -81,6 +90,27 @@ func TestBotThatWasNotAwayGetsEveryEvent(t *testing.T) {
 	p.pass(time.Second)
 	if len(r.began) != 2*PageSize+3 {
 		t.Errorf("%d events ran, and %d were superseded", len(r.began), r.superseded())
+	}
+}
+
+// pause lets time go by in which the node has no contact with its cluster.
+func (r *rig) pause(d time.Duration) {
+	r.isCutOff = true
+	r.run(d)
+	r.isCutOff = false
+}
+
+func TestChatOfALongPauseIsSuperseded(t *testing.T) {
+	r := newOutage(link.Settings{Replay: link.ReplayCurrent, Pace: true})
+	p := r.login(link.Message{}, 0)
+	p.pass(time.Second)
+	r.pause(20 * time.Second)
+	for range 3 {
+		r.commitWith(discord.EventMessageCreate, r.now-10*time.Second, `"author":{"id":"5"},`)
+	}
+	p.pass(2 * time.Second)
+	if len(r.began) != 1 {
+		t.Errorf("%d events ran", len(r.began))
 	}
 }
 
@@ -137,6 +167,7 @@ func TestWhichChangesOvertakeABacklog(t *testing.T) {
 		{ofMember, []string{memberChanges, memberLeaves}, "hold1 hold2", "call1 call2"},
 		{ofMember, []string{memberChats, memberLeaves, memberChanges}, "", "run1 run2 run3"},
 		{ofRoles, []string{"GUILD_UPDATE 'roles':[]", roleIsMade}, "hold2", "run1 mute2 call2"},
+		{ofMember, []string{memberChats, memberLeaves, "VOICE_STATE_UPDATE 'user_id':'5'"}, "", "run1 run2 run3"},
 		{"/guilds/9/roles", []string{roleIsMade}, "", "run1"},
 	} {
 		for _, eventIsLate := range []bool{false, true} {

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -48,8 +49,9 @@ type recentWrite struct {
 	// beganAt is the time of the first step after Discord's response, and lastPos the journal's last position then.
 	beganAt Time
 	lastPos uint64
-	// ping is the ping whose pong shows that the program has read the changes.
-	ping uint64
+	// pings has, for the connection of the write's guild, the ping whose pong shows that it has read the changes. If
+	// the guild isn't known, it has all connections.
+	pings map[*Stream]uint64
 	// searchedTo is the journal's last position when changes were last sent ahead for this write.
 	searchedTo uint64
 }
@@ -85,14 +87,28 @@ func (o *ownChanges) advance(v *view, w *recentWrite) {
 		if isOnItsWay {
 			o.sendAhead(v, w)
 		}
-		w.ping = o.connections.pingAfterChanges()
+		o.pingAfterChanges(w)
 		w.stage = awaitingPong
 	} else if isBehind {
 		o.sendAhead(v, w)
 	}
-	if w.stage == awaitingPong && (o.connections.allHaveAnswered(w.ping) || o.host.due(w.beganAt+longestChangeWait)) {
+	maps.DeleteFunc(w.pings, func(s *Stream, ping uint64) bool { return s.over || s.lastPong >= ping })
+	if w.stage == awaitingPong && (len(w.pings) == 0 || o.host.due(w.beganAt+longestChangeWait)) {
 		w.stage = responded
 		o.host.emit(Respond{w.request})
+	}
+}
+
+func (o *ownChanges) pingAfterChanges(w *recentWrite) {
+	w.pings = map[*Stream]uint64{}
+	for _, s := range o.connections.streams {
+		if w.Guild != 0 && s.shard != discord.ShardOf(w.Guild, o.connections.shards) {
+			continue
+		}
+		w.pings[s] = s.changePing
+		if s.changePing > o.connections.lastPing {
+			o.connections.sendPing()
+		}
 	}
 }
 

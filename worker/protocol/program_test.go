@@ -86,7 +86,9 @@ func (r *rig) login(ready link.Message, work time.Duration) *program {
 	c := r.started[len(r.started)-1]
 	c.AddLink(nil, link.Message{Process: "main", Confirms: r.addonConfirms})
 	from := r.apply(&fsm.BeginCopy{ConsumerRef: c.Ref, ID: c.ID, Now: r.wall()}).Version
-	c.Begin(Origin{From: from, Last: from, KeyPrefix: "k"})
+	r.m.View(func(_ uint64, s *fsm.State) {
+		c.Begin(Origin{From: from, Last: s.Bot(c.Ref.Bot).LastPos, KeyPrefix: "k"})
+	})
 	_, _ = c.AddStream(r.now, nil, Identify{Shards: 1, Passes: func(*fsm.Entry) bool { return true }})
 	p := &program{
 		rig: r, copy: c, work: work, tick: time.Millisecond,

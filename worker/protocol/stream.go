@@ -54,7 +54,10 @@ type Stream struct {
 	link    *addonLink
 	loading loading
 
-	ahead    lookahead.SentAhead
+	ahead lookahead.SentAhead
+	// changePing is the number of the first ping after the last event that has changed a guild. It may not be sent yet.
+	changePing uint64
+
 	queue    []Item
 	lastPong uint64 // the highest number of a ping that the client has answered
 	over     bool   // the connection has to end
@@ -124,7 +127,7 @@ func (s *Stream) push(it Item) {
 	}
 	s.queue = append(s.queue, it)
 	if it.Entry != nil && lookahead.ChangesGuild(it.Type) {
-		s.copy.connections.changePing = s.copy.connections.lastPing + 1
+		s.changePing = s.copy.connections.lastPing + 1
 	}
 }
 
@@ -146,6 +149,10 @@ func (s *Stream) pushEvent(e *fsm.Entry, mode string) {
 		s.push(Item{Entry: &fsm.Entry{Type: discord.EventGuildDelete, Guild: e.Guild, Raw: raw}, Tag: mutedTag})
 	}
 	s.push(Item{Entry: s.ahead.Refresh(e), Tag: s.copy.cursor.tag(e.Pos, mode)})
+	s.repeatChangesUndoneBy(e)
+}
+
+func (s *Stream) repeatChangesUndoneBy(e *fsm.Entry) {
 	for _, again := range s.ahead.UndoneBy(e) {
 		s.push(Item{Entry: again, Tag: mutedTag, Ahead: true})
 	}
@@ -155,6 +162,8 @@ func (s *Stream) pushEvent(e *fsm.Entry, mode string) {
 func (s *Stream) pushMuted(e *fsm.Entry) {
 	if updatesCache(e) {
 		s.pushEvent(e, modeMute)
+	} else if s.ahead.Reach(e.Pos) { // it has been erased since
+		s.order(orders{Drop: []uint64{e.Pos}})
 	}
 }
 
@@ -162,6 +171,7 @@ func (s *Stream) pushMuted(e *fsm.Entry) {
 func (s *Stream) pushAhead(e *fsm.Entry) {
 	s.ahead.Add(e)
 	s.push(Item{Entry: e, Tag: s.copy.cursor.tag(e.Pos, modeHold), Ahead: true})
+	s.repeatChangesUndoneBy(e)
 }
 
 // eventOrders is the type of the dispatch that carries orders.

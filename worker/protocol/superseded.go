@@ -33,8 +33,11 @@ type journalPoint struct {
 // superseding decides which of a copy's own events aren't run, because they are over.
 type superseding struct {
 	component
-	// loggedIn is the program's login, and awayUntil the last moment at which the bot ran no events.
-	loggedIn, awayUntil journalPoint
+	// loggedIn is the program's login, and lastPresent the last step since then in which the bot wasn't away.
+	loggedIn, lastPresent journalPoint
+	// The bot's last absence began after the position awayFrom, and lasted until awayUntil.
+	awayFrom  uint64
+	awayUntil journalPoint
 	// isAway is the last step's result of findsBotAway.
 	isAway bool
 	// replaysAbsence means that the copy's backlog has begun with an absence, and not with an overload.
@@ -50,6 +53,7 @@ type superseding struct {
 // noteLogin is called at the program's first IDENTIFY. lastPos is the journal's last position.
 func (s *superseding) noteLogin(lastPos uint64) {
 	s.loggedIn = journalPoint{lastPos, s.host.at.Wall}
+	s.lastPresent = journalPoint{}
 	s.forgetBacklog()
 	if s.isOn() {
 		s.host.emit(Measure{s.Ref.Bot})
@@ -64,8 +68,16 @@ func (s *superseding) isOn() bool {
 func (s *superseding) noteAbsence(v *view) {
 	wasAway := s.isAway
 	s.isAway = s.findsBotAway(v)
-	if s.isAway || wasAway {
-		s.awayUntil = journalPoint{v.bot.LastPos, s.host.at.Wall}
+	now := journalPoint{v.bot.LastPos, s.host.at.Wall}
+	isShortPause := millis(now.wall-s.lastPresent.wall) <= supersededAfter
+	if (s.isAway || wasAway) && !isShortPause {
+		if hasPassedLastAbsence := s.cursor.read >= s.awayUntil.pos; hasPassedLastAbsence {
+			s.awayFrom = s.lastPresent.pos
+		}
+		s.awayUntil = now
+	}
+	if !s.isAway {
+		s.lastPresent = now
 	}
 }
 
@@ -85,6 +97,9 @@ func (s *superseding) forgetBacklog() {
 func (s *superseding) skipIfOver(v *view, e *fsm.Entry) (isSkipped, isKnown bool) {
 	why, isKnown := s.judge(v, e)
 	if why != "" {
+		if why != lookahead.ReplayOff {
+			s.later.NoteMuted(e)
+		}
 		s.count++
 		s.reports.progressChanged = true
 		s.host.emit(Superseded{Copy: s.ID, Entry: e, Why: why})
@@ -98,11 +113,16 @@ func (s *superseding) judge(v *view, e *fsm.Entry) (why lookahead.Reason, isKnow
 		return "", true
 	}
 	sentAt := s.sentAt(e)
-	if s.settings.Replay == link.ReplayNone && s.precedes(e, sentAt, s.loggedIn) {
+	// An event that was read in time only looks old if its reader's clock is behind.
+	isSurelyOld := e.Pos <= s.loggedIn.pos || millis(e.At-sentAt) >= lateAfter
+	if s.settings.Replay == link.ReplayNone && isSurelyOld && s.precedes(e, sentAt, s.loggedIn) {
 		return lookahead.ReplayOff, true
 	}
-	cameWhileAway := s.precedes(e, sentAt, s.awayUntil)
+	cameWhileAway := e.Pos > s.awayFrom && s.precedes(e, sentAt, s.awayUntil)
 	s.replaysAbsence = cameWhileAway || (s.replaysAbsence && s.copy.delivery.pace.isReplaying())
+	if cameWhileAway && s.later.UndoesMuted(e) {
+		return lookahead.Undone, true
+	}
 	waited := millis(s.host.at.Wall - sentAt)
 	if !s.replaysAbsence || waited < lateAfter {
 		return "", true
@@ -157,6 +177,7 @@ func (s *superseding) readLaterEvents(v *view) bool {
 			s.read = s.events.all[i].Pos - 1
 		}
 	}
+	s.later.ReplacesUpTo = s.awayUntil.pos
 	left := lookaheadPage
 	for e := range v.bot.RetainedFrom(s.read + 1) {
 		if left == 0 {
