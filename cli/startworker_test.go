@@ -189,6 +189,7 @@ func TestWorkerSettings(t *testing.T) {
 		LoadTimeoutMS: 30_000, Pace: true, QuietTimeoutMS: 120_000, CanaryMS: 60_000,
 	}
 	want.Reruns = link.RerunsAuto
+	want.Replay = link.ReplayCurrent
 	want.StartsAtOnce = max(1, runtime.GOMAXPROCS(0)-1)
 	if err != nil || !reflect.DeepEqual(c.settings, want) {
 		t.Errorf("%+v, %v", c, err)
