@@ -1,7 +1,7 @@
 // Tells the botnode node when an event of a backlog is idle: when none of the work that it has begun is left, awaited
 // or not. After a restart, the node sends the events that have piled up one after the other, so that two commands which
 // were seconds apart don't run at once. The report lets the next event go without further waiting.
-// As for loading, a sleep that leads into the background is no work, and neither is what follows it.
+// A sleep of over five seconds is no work, and neither is what follows it.
 'use strict';
 
 const { clearTimeout, setImmediate, setTimeout } = require('node:timers');

@@ -9,6 +9,8 @@ const { PAUSES_MS } = require('./contexts.cjs');
 
 /** @typedef {import('./contexts.cjs').Context} Context */
 
+/** How long the node waits for an event. A command that sleeps no longer may yet save what it has read before. */
+const LONGEST_WORK_MS = 5000;
 /** How many frames of a stack lead from a hook to the code that calls `new Promise`. */
 const PROMISE_DEPTH = 8;
 const TIMER_DEPTH = 10;
@@ -53,8 +55,10 @@ class Sleeps {
   /**
    * Is called when the program sets a timer that leads into the background. Inside of `new Promise`, that is a sleep.
    * @param {import('./types.cjs').Timer} timer
+   * @param {number} ms
    */
-  noteLongTimer(timer) {
+  noteLongTimer(timer, ms) {
+    if (ms <= LONGEST_WORK_MS) return;
     if ('isSleep' in timer) {
       this.#hasLongSleep = true;
     } else if (this.#newest && callSites(TIMER_DEPTH).some(isNewPromise)) {

@@ -128,7 +128,7 @@ function notePause(timer, ms, file) {
   const { work } = context;
   if (context.pausedMs + (Number(ms) || 0) > PAUSES_MS) {
     work.longTimers.add(timer);
-    work.sleeps?.noteLongTimer(timer);
+    work.sleeps?.noteLongTimer(timer, Number(ms));
   } else {
     work.operations.set(timer, { what: `a timer in ${file}`, askedAt: Infinity });
   }

@@ -15,7 +15,7 @@ const WORKING = {
     Promise.race((function* () { yield 1; yield (async () => { await late; saved(); })(); })());
   }`,
   'a request': `(m) => { m.reply('a').then(saved); }`,
-  'a query after the longest short sleep': `() => { sleep(2000).then(() => db.query(20)).then(saved); }`,
+  'a query after a sleep of seconds': `() => { sleep(2100).then(() => db.query(20)).then(saved); }`,
   'a query before a long sleep': `async () => { await db.query(20); saved(); sleep(60_000).then(saved); }`,
   'a query beside a long sleep': `() => { Promise.all([sleep(60_000), db.query(50).then(saved)]); }`,
   'a wait for a package beside a long sleep': `() => {
@@ -72,7 +72,6 @@ const SLEEPING = {
     promises.scheduler.wait(60_000),
     require('node:util').promisify(setTimeout)(60_000),
   ])`,
-  'sleeps that add up': `async () => { await sleep(100); for (;;) await sleep(1950); }`,
 };
 
 /** Runs a program whose messages name their listener. `saved` uses the link, which keeps its order with `idle`. */

@@ -86,10 +86,9 @@ async def awaited_sleepers():
     await asyncio.gather(long_sleep(), asyncio.wait_for(long_sleep(), 700))
 
 
-async def sleeps_that_add_up():
-    await asyncio.sleep(0.1)
-    while True:
-        await asyncio.sleep(1.95)
+async def work_after_sleep():
+    await asyncio.sleep(2.1)
+    await work()
 
 
 async def delete_after():

@@ -10,7 +10,7 @@ import sys
 import tempfile
 import unittest
 
-from node import KEY, Node, guild, interaction, member, message, user
+from node import GUILD, KEY, Node, guild, interaction, member, message, user
 
 HERE = pathlib.Path(__file__).resolve().parent
 ADDON = HERE.parents[3] / "worker" / "addon" / "discordpy"
@@ -97,6 +97,15 @@ class WithNode(unittest.IsolatedAsyncioTestCase):
 
 
 class Worker(WithNode):
+    async def test_a_guild_that_is_sent_again_loses_its_deleted_channels(self):
+        await self.launch(HERE / "evaluator.py")
+        await self.prints("ready")
+        deleted = {**guild(GUILD)["channels"][0], "id": "21", "guild_id": GUILD}
+        await self.node.event("mute", 1, "CHANNEL_CREATE", deleted)
+        await self.node.event("mute", 2, "GUILD_CREATE", guild(GUILD))
+        await self.say(3, "print([channel.id for channel in client.get_all_channels()], flush=True)")
+        await self.prints("[20]")
+
     async def test_an_event_is_open_until_its_tasks_have_ended(self):
         await self.start()
         self.assertEqual(self.node.tokens, [KEY])

@@ -36,7 +36,7 @@ class Pace(WithBacklog):
     async def test_an_event_is_idle_when_its_work_has_ended(self):
         for case in (
             "work", "task", "request", "executor", "task_after_executor", "callback", "short_timer",
-            "work_beside_sleep", "work_before_awaiting_sleep",
+            "work_beside_sleep", "work_before_awaiting_sleep", "work_after_sleep",
         ):
             with self.subTest(case):
                 await self.finish("reset")
@@ -60,9 +60,7 @@ class Pace(WithBacklog):
         await self.is_next_idle(held)
 
     async def test_a_long_sleep_is_no_work(self):
-        for case in (
-            "long_sleep", "sleeping_task", "bare_sleep", "awaited_sleepers", "sleeps_that_add_up", "delete_after",
-        ):
+        for case in ("long_sleep", "sleeping_task", "bare_sleep", "awaited_sleepers", "delete_after"):
             with self.subTest(case):
                 await self.is_next_idle(await self.send(case, paced=True))
 

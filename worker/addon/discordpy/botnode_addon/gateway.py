@@ -19,6 +19,7 @@ from .follow import count_failure, follow_tasks
 from .guilds import FirstGuilds
 from .joins import Joins
 from .link import Link, warn
+from .members import MemberLists, drop_what_is_gone
 from .pace import Pace
 from .ready import Ready, watch_start
 from .snapshot import Snapshot
@@ -46,6 +47,7 @@ class Gateway:
         self._state = state
         self._guilds = FirstGuilds(state)
         self._joins = Joins(state, Event(self.tracker, {"mode": MUTE}))
+        self._member_lists = MemberLists(state)
         self._ready = Ready(client, link, self.tracker)
         self._pace = Pace(self.tracker, link)
         self._held: dict[int, Event] = {}  # by position
@@ -68,6 +70,8 @@ class Gateway:
         follow_tasks(self.tracker.loop)
         if name == "GUILD_DELETE" and not data.get("unavailable"):
             self._joins.leave(int(data["id"]))
+        if name == "GUILD_CREATE":
+            drop_what_is_gone(self._state, data)
         if name == ORDER:
             self._obey(data)
         elif mark is None:

@@ -12,7 +12,6 @@ from contextvars import copy_context
 from typing import Any, Callable
 
 from .events import Event, current
-from .members import MemberLists
 
 
 class Joins:
@@ -26,7 +25,6 @@ class Joins:
         self._waiting: dict[Any, tuple[int, Callable[[], Any]]] = {}
         self._chunk_and_dispatch = state._chunk_and_dispatch
         state._chunk_and_dispatch = self._join
-        self._member_lists = MemberLists(state)
 
     def leave(self, guild_id: int) -> None:
         """Ends the wait for a guild that is about to be removed, and calls its listeners now."""

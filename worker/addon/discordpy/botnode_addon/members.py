@@ -1,4 +1,4 @@
-"""Brings a guild's list of members up to date when the guild is sent again.
+"""Brings a guild's members and other lists up to date when the guild is sent again.
 
 Without botnode, the library forgets its guilds in a new session, and asks for their members anew. A worker gets no
 second READY, so the library would keep the members who have left between two sessions. If as many have joined, it
@@ -10,6 +10,16 @@ from __future__ import annotations
 import asyncio
 from contextvars import Context
 from typing import Any
+
+
+def drop_what_is_gone(state: Any, data: Any) -> None:
+    """Removes from a known guild what its GUILD_CREATE doesn't list. The library only adds to these lists."""
+    guild = getattr(state, "_guilds", {}).get(int(data["id"]))
+    for field, key in (("channels", "id"), ("threads", "id"), ("voice_states", "user_id")):
+        cached = getattr(guild, "_" + field, None)
+        if cached and (field in data):
+            for gone in cached.keys() - {int(listed[key]) for listed in data[field]}:
+                del cached[gone]
 
 
 class MemberLists:

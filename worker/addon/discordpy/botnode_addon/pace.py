@@ -2,7 +2,7 @@
 
 After a restart, the node sends the events that have piled up one after the other, so that two commands which were
 seconds apart don't run at once. The report lets the next event go without further waiting.
-As for loading, a sleep that leads into the background is no work, and neither is what follows it.
+A sleep of over five seconds is no work, and neither is what follows it.
 """
 
 from __future__ import annotations

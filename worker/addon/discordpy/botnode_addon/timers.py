@@ -7,8 +7,7 @@ Any other timer is a job, such as an hourly announcement, which the next process
 process, and the pause holds the job when its timer is due. There is one exception: a task that began after the pause
 may sleep once at each place, since it isn't known to be periodic.
 
-The hooks also add up for how long some code has slept. After PAUSES it is in the background: it is no part of loading,
-and a backlog doesn't wait for it.
+The hooks also add up for how long some code has slept. After PAUSES it is in the background, and no part of loading.
 """
 
 from __future__ import annotations
@@ -45,6 +44,8 @@ _pending: set[object] = set()  # the sleeps and loops that events have begun
 # The places in the source at which the running code, or the code that has started it, has set timers.
 _places: ContextVar[frozenset[object]] = ContextVar("botnode_places", default=frozenset())
 
+# How long the node waits for an event of a backlog. A command that sleeps no longer may yet save what it has read.
+LONGEST_WORK = 5.0
 # How long the sleeps and timers that lead to some code may last in all, in seconds. Later code is in the background.
 PAUSES = 2.0
 # How long they have lasted for the running code.
@@ -98,11 +99,10 @@ def _pause(delay: float) -> None:
 
 
 def _pause_in_event(delay: float) -> None:
-    """Adds up the sleeps of an event that pace.py watches, and tells it when one leads into the background."""
-    if (event := own_event()) and event.on_rest:
+    """Tells pace.py when an event that it watches begins a long sleep, which leads into the background."""
+    if (delay > LONGEST_WORK) and (event := own_event()) and event.on_rest:
         _pause(delay)
-        if runs_in_background():
-            event.on_rest(event)
+        event.on_rest(event)
 
 
 def runs_in_background() -> bool:
