@@ -11,8 +11,6 @@ import (
 // controller.Host implements it.
 type Workers interface {
 	Send(r controller.Request) (*http.Response, error)
-	// HideDeferrals returns a transport over r.Next that keeps the nodes' deferrals out of a channel's messages.
-	HideDeferrals(r controller.Request) http.RoundTripper
 	// NoteShardsTold records the number of shards that Get Gateway Bot has recommended to a worker's copy.
 	NoteShardsTold(client clients.Client, shards int)
 }
@@ -22,6 +20,5 @@ func (h *Handler) roundTrip(r controller.Request) (*http.Response, error) {
 	if h.o.Workers == nil {
 		return r.Next.RoundTrip(r.Request)
 	}
-	r.Next = h.o.Workers.HideDeferrals(r)
 	return h.o.Workers.Send(r)
 }

@@ -223,6 +223,27 @@ func workerGuards() []guard {
 			pkg:  "test/model", test: "TestScenarios/workers",
 		},
 		{
+			name: "workers/own-change", protects: "A response waits until the program has read its event.",
+			file: "worker/protocol/ownchanges.go",
+			cut:  "s.lastPong >= ping",
+			with: "true",
+			test: "TestResponseWaitsUntilTheProgramHasReadTheChange",
+		},
+		{
+			name: "workers/sent-ahead", protects: "A change that has overtaken a backlog isn't sent again.",
+			file: "worker/lookahead/sentahead.go",
+			cut:  "wasSent = e.Pos == pos",
+			with: "wasSent = false",
+			pkg:  "worker/protocol", test: "TestWhichChangesOvertakeABacklog",
+		},
+		{
+			name: "workers/not-away", protects: "A bot that wasn't away gets every event.",
+			file: "worker/protocol/superseded.go",
+			cut:  "!s.replaysAbsence || waited < lateAfter",
+			with: "waited < lateAfter",
+			test: "TestBotThatWasNotAwayGetsEveryEvent",
+		},
+		{
 			name: "workers/refused", protects: "An event whose request was refused is left to the next copy.",
 			file: "worker/protocol/events.go",
 			cut:  "if e.refused {",

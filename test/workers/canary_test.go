@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/goal"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
@@ -118,7 +119,7 @@ func TestCanary(t *testing.T) {
 			took = append(took, time.Since(began).Round(time.Second))
 		}
 		t.Logf("FIGURE %s: %d deploys have ended as they should, after %v, at most %v",
-			c.name, len(took), median(took), slices.Max(took))
+			c.name, len(took), goal.Median(took), slices.Max(took))
 	}
 	messages.finish()
 }

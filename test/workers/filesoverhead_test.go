@@ -97,7 +97,7 @@ func (x *cost) logPerMessage() float64 { return x.logBytes / float64(len(x.answe
 
 func (x *cost) String() string {
 	return fmt.Sprintf("median %v, at most %v, %.0f bytes of log",
-		median(x.answers), slices.Max(x.answers), x.logPerMessage())
+		goal.Median(x.answers), slices.Max(x.answers), x.logPerMessage())
 }
 
 // compareCosts measures messages with --files and without. The clusters take turns, since they share a disk.

@@ -65,7 +65,7 @@ func TestOverhead(t *testing.T) {
 		c.Must(shown(with, 1))
 		c.Must(shown(without, 1))
 		slow, fast := latencyOf(with, c.calls), latencyOf(without, calls)
-		t.Logf("FIGURE to the listener %v, directly %v", median(slow.listener), median(fast.listener))
+		t.Logf("FIGURE to the listener %v, directly %v", goal.Median(slow.listener), goal.Median(fast.listener))
 		goal.AddsAtMost(t, "an answer; control: no botnode", 3*time.Millisecond, slow.answer, fast.answer)
 		goal.TimesAtMost(t, "the bot's CPU time in 10 s; control: no botnode", 1.1, workerCPU, botCPU)
 	})

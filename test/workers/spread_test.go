@@ -231,7 +231,7 @@ func (b *spreadBot) withstandFaults() {
 			continue
 		}
 		b.T.Logf("FIGURE %s: the slowest answer of the other parts took %v, at most %v",
-			fault.name, median(pauses), slices.Max(pauses))
+			fault.name, goal.Median(pauses), slices.Max(pauses))
 		what := "the other parts' slowest answer at " + fault.name + "; control: just before"
 		goal.AtMost(b.T, what, cmp.Or(goals[fault.name], time.Second), pauses, calm)
 	}

@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/botnode/botnode/internal/testkit/goal"
 	"github.com/botnode/botnode/internal/testkit/netlab"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
@@ -174,9 +175,5 @@ func silences(outages []outage, moments []time.Time) (typical, longest time.Dura
 	for _, o := range outages {
 		all = append(all, o.silence(moments).Round(time.Millisecond))
 	}
-	return median(all), slices.Max(all)
-}
-
-func median[T time.Duration | float64](values []T) T {
-	return slices.Sorted(slices.Values(values))[len(values)/2]
+	return goal.Median(all), slices.Max(all)
 }

@@ -25,8 +25,8 @@ const (
 	greatestClockSkew = time.Minute
 )
 
-// HideDeferrals returns the transport that a request has to use in place of r.Next.
-func (h *Host) HideDeferrals(r Request) http.RoundTripper {
+// hideDeferrals returns the transport that a request has to use in place of r.Next.
+func (h *Host) hideDeferrals(r Request) http.RoundTripper {
 	if r.Route.Key != listMessages && r.Route.Key != deleteMessage {
 		return r.Next
 	}

@@ -34,6 +34,7 @@ type Request struct {
 // An event's story is the record of what became of it, which operators can look up. "The protocol" is package
 // worker/protocol, which makes the node's decisions about workers.
 func (h *Host) Send(r Request) (res *http.Response, err error) {
+	r.Next = h.hideDeferrals(r)
 	x := &request{host: h, bot: r.Client.Bot, route: r.Route, out: r.Request, transport: r.Next}
 	defer x.cleanUpAfterPanic()
 	write := x.findWrite(r.Client)

@@ -103,7 +103,7 @@ func TestPathsCanBeFollowed(t *testing.T) {
 		for i, next := range steps[1:] {
 			_, end, _ := strings.Cut(pages[steps[i]], "\nNext: ")
 			if !slices.Equal(linkedPages("docs", end), []string{next}) {
-				t.Errorf("%s doesn't end with a link to %s", steps[i], next)
+				t.Errorf("%s doesn't end with a link to %s, which follows it in docs/README.md", steps[i], next)
 			}
 		}
 	}
