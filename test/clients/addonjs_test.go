@@ -16,8 +16,8 @@ func TestDiscordjsAddon(t *testing.T) {
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no tests were found: %v", err)
 	}
-	// The tests mostly wait, and by default two cores would run one file at a time.
-	cmd := exec.CommandContext(t.Context(), "node", append([]string{"--test", "--test-concurrency=3"}, files...)...)
+	// By default, two cores would run one file at a time.
+	cmd := exec.CommandContext(t.Context(), "node", append([]string{"--test", "--test-concurrency=2"}, files...)...)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

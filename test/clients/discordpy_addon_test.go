@@ -22,8 +22,9 @@ func TestDiscordPyAddon(t *testing.T) {
 	}
 	for _, file := range files {
 		t.Run(file, func(t *testing.T) {
-			t.Parallel() // the tests mostly wait
+			t.Parallel()
 			cmd := exec.CommandContext(t.Context(), python, "-m", "unittest", "discover", "-bs", folder, "-p", file)
+			cmd.Env = append(os.Environ(), "PYTHONDONTWRITEBYTECODE=") // or each bot compiles the add-on again
 			if out, err := cmd.CombinedOutput(); err != nil {
 				t.Fatalf("%v\n%s", err, out)
 			}

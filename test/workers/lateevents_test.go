@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/goal"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
@@ -51,16 +52,21 @@ func (x *botRun) swapRoles() {
 		x.made(x.Sim.CreateRole(guild, "b"))
 	}
 	wrong := 0
+	var took []time.Duration
 	for i, channel := range x.channels[:uses] {
 		guild, _ := x.Sim.ChannelGuild(channel)
 		user := x.made(x.Sim.Join(guild))
+		began := time.Now()
 		_, err := x.Sim.Interact(sim.Interact{Channel: channel, User: user, Name: "swap"})
 		x.Must(err)
 		wait.Until(x.T, "the roles are swapped", func() bool { return len(x.Visible("swapped")) > i })
+		shown := x.Sim.Ledger().ShownFrom(0)
+		took = append(took, shown[len(shown)-1].At.Sub(began))
 		if !slices.Contains(x.member(guild, user).Roles, roleA[guild]) {
 			wrong++
 		}
 	}
+	x.T.Logf("FIGURE the command is answered after %v", goal.Median(took).Round(time.Millisecond))
 	x.wantNone(wrong, uses, "members have lost their new role")
 }
 
