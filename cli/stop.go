@@ -138,7 +138,8 @@ func resumeText(w *api.Worker) string {
 	if w.Stop.DropsEvents {
 		return text + "the events of that time are dropped"
 	}
-	text += "the bot first gets what has waited: " + plural.Of(int(waitingEvents(w)), "event")
+	text += "the bot first gets what has waited: " + plural.Of(int(waitingEvents(w)), "event") +
+		", except those that worker_replay skips"
 	if w.Stop.Lost > 0 {
 		text += fmt.Sprintf("; %d older ones didn't fit into the queue, and are lost", w.Stop.Lost)
 	}

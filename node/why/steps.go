@@ -103,7 +103,7 @@ var skipWords = map[story.Reason]string{
 	story.BotStopped: "the bot was stopped, so the user got the notice",
 	story.Undone:     "a later event had undone it, as when a message is deleted or a member leaves",
 	story.Replaced:   "the same thing had changed again by the event's turn",
-	story.NewerChat:  "its author had written newer chat, and a spam filter would take both for a burst",
+	story.NewerChat:  "its author had written newer chat, and the bot has a moderator's permissions there",
 	story.ReplayOff:  "worker_replay is none",
 }
 

@@ -207,6 +207,9 @@ func certain(v api.Verdict) api.Verdict {
 	return v
 }
 
+const hintReplay = "`botnode config set worker_replay=all` replays every event at later restarts, " +
+	"which suits a counting game or a bridge, but not a spam filter or a purge"
+
 const hintCommand = "register a handler for the command or component, or remove it from Discord"
 
 // skip explains an event that was kept from the handler that should have answered it.
@@ -225,7 +228,7 @@ func (env *environment) skip(f *facts) (api.Verdict, bool) {
 			"the event expired while it was queued, so %s didn't run", list(handlers, f.handlerNameOrAny)), true
 	}
 	if i := slices.IndexFunc(f.Skipped, func(s story.Skip) bool { return s.Reason.IsSuperseded() }); i >= 0 {
-		return superseded.say("after `botnode config set worker_replay=all`, the bot gets every event that has waited",
+		return superseded.say(hintReplay,
 			"the event waited while the bot was away, and no listener was called, because %s",
 			skipWords[f.Skipped[i].Reason]), true
 	}

@@ -178,6 +178,7 @@ func (x *botRun) wantSuperseded(count int, message sim.ID, reason string) {
 	wait.For(x.T, "the owner is told", func() error {
 		return errors.Join(
 			x.node.says(fmt.Sprintf("superseded events (worker_replay):  %d\n", count), "worker", "status"),
+			x.node.says("because of the setting worker_replay", "logs"),
 			x.node.says(reason, "why", message.String()),
 			x.node.says("worker_replay=all", "why", message.String()),
 		)

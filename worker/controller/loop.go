@@ -129,7 +129,7 @@ func (h *Host) carryOut(action protocol.Action) {
 	case protocol.Skipped:
 		h.copies[a.Copy].runs.recordTooOld(a.Entry, a.WorkerDown)
 	case protocol.Superseded:
-		h.copies[a.Copy].runs.recordSkip(a.Entry, skipReasons[a.Why])
+		h.copies[a.Copy].noteSuperseded(a)
 	case protocol.Unanswered:
 		h.copies[a.Copy].runs.listUnanswered(a.Entry)
 	case protocol.Began:

@@ -11,6 +11,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/diagnostics/botlog"
 	"github.com/botnode/botnode/internal/diagnostics/errpattern"
+	"github.com/botnode/botnode/worker/protocol"
 )
 
 // This file writes botnode's own lines among a worker's output. Each is written by the node of the copy that it
@@ -133,6 +134,17 @@ func (c *Copy) noteReruns() {
 	text := subjectOfNote(c.worker.Shards) + " has asked for an event's key, so its interrupted listeners run again; " +
 		"`botnode config set worker_reruns=never` prevents that"
 	c.keep(botlog.Line{Kind: api.LogReruns, Text: text})
+}
+
+// noteSuperseded records a superseded event, and writes a line for the copy's first one. A bot that needs each message
+// would otherwise break without a word.
+func (c *Copy) noteSuperseded(a protocol.Superseded) {
+	c.runs.recordSkip(a.Entry, skipReasons[a.Why])
+	if !c.hasSuperseded {
+		c.hasSuperseded = true
+		c.keep(botlog.Line{Kind: api.LogStderr, Text: "botnode: some events that have waited call no listener, " +
+			"because of the setting worker_replay; `botnode worker status` counts them"})
+	}
 }
 
 // noteEnd writes the line for the end of a copy's processes. why is empty if that was planned.

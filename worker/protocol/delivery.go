@@ -146,15 +146,15 @@ func (d *delivery) takeWithAddon(v *view, entry *fsm.Entry) bool {
 		d.send(e, modeHold)
 		return true
 	}
-	if d.copy.interactions.skipIfStale(v, entry) {
-		return true
-	}
 	isSkipped, isKnown := d.copy.superseding.skipIfOver(v, entry)
 	if !isKnown {
 		return false
 	}
 	if isSkipped {
 		stream.pushMuted(entry)
+		return true
+	}
+	if d.copy.interactions.skipIfStale(v, entry) {
 		return true
 	}
 	if d.leavesToOlderCopy(e) {
@@ -176,14 +176,14 @@ func (d *delivery) takeWithoutAddon(v *view, entry *fsm.Entry) bool {
 	if !v.owns(entry.Pos) {
 		return false
 	}
-	if d.copy.interactions.skipIfStale(v, entry) {
-		return true
-	}
 	isSkipped, isKnown := d.copy.superseding.skipIfOver(v, entry)
 	if !isKnown {
 		return false
 	}
-	return isSkipped || d.beginAndSend(v, &Event{Entry: entry, stream: stream})
+	if isSkipped || d.copy.interactions.skipIfStale(v, entry) {
+		return true
+	}
+	return d.beginAndSend(v, &Event{Entry: entry, stream: stream})
 }
 
 // updatesCache reports whether a library needs an event even if no listener is called for it. It doesn't need an

@@ -63,14 +63,11 @@ func (d *delivery) settleHeld(v *view, e *Event, earlierWaits bool) heldOutcome 
 	if d.copy.interactions.mayHaveUnseenDeferral(v, e.Entry) {
 		return heldStays
 	}
-	if d.copy.interactions.skipIfStale(v, e.Entry) {
-		return heldDropped
-	}
 	isSkipped, isKnown := d.copy.superseding.skipIfOver(v, e.Entry)
 	if !isKnown {
 		return heldWaits
 	}
-	if isSkipped {
+	if isSkipped || d.copy.interactions.skipIfStale(v, e.Entry) {
 		return heldDropped
 	}
 	if d.leavesToOlderCopy(e) {

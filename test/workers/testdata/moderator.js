@@ -25,7 +25,10 @@ async function openTicket(guild) {
 const commands = {
   ping: (m, id) => m.channel.send(`pong ${id}`),
   help: (m) => m.reply('help'),
-  ticket: (m) => openTicket(m.guild),
+  async ticket(m) {
+    await m.channel.messages.fetch(); // as for a transcript; it caches the commands that still wait
+    await openTicket(m.guild);
+  },
   async role(m, name) {
     await m.member.roles.add([roleNamed(m.guild, name)]);
     await m.guild.members.fetch({ user: [m.author.id] });

@@ -49,6 +49,8 @@ async def help(ctx):
 
 @bot.command()
 async def ticket(ctx):
+    async for _ in ctx.channel.history():
+        pass
     await open_ticket(ctx.guild)
 
 

@@ -10,6 +10,7 @@
 'use strict';
 
 const { RunningEvent, quit } = require('./events.cjs');
+const { dispatchMessage } = require('./fetched.cjs');
 const { keep } = require('./held.cjs');
 const link = require('./link.cjs');
 const { exposeEmitHook, withhold } = require('./listeners.cjs');
@@ -200,7 +201,10 @@ function hookGateway({ Client, Collector, GuildMemberManager, WebSocketManager: 
     const emit = connections.emit;
     connections.emit = (/** @type {string} */ name, /** @type {any[]} */ ...args) => {
       if (name !== 'dispatch') return emit.call(connections, name, ...args);
-      feed.receive(args[0].data, () => emit.call(connections, name, ...args));
+      const packet = args[0].data;
+      const dispatch = () => emit.call(connections, name, ...args);
+      const isMessage = packet.t === 'MESSAGE_CREATE';
+      feed.receive(packet, isMessage ? () => dispatchMessage(this.client, packet.d, dispatch) : dispatch);
       return true;
     };
   };
