@@ -99,6 +99,7 @@ func virtualOptions(t *testing.T, seed uint64, length time.Duration) options {
 	o.parts = seed%13 >= 10 || o.spread
 	o.worker = seed%3 == 0 || o.parts
 	o.reruns = o.worker && seed%7 < 2
+	o.replaysAll = o.worker && seed%17 >= 12
 	o.http2 = seed%5 < 2
 	return o
 }
@@ -118,6 +119,7 @@ func realOptions(t *testing.T, seed uint64, length time.Duration) options {
 	o.parts = false
 	o.spread = false
 	o.reruns = false
+	o.replaysAll = false
 	var err error
 	if o.bin, err = built(); err != nil {
 		t.Fatal(err)
@@ -135,8 +137,8 @@ var built = sync.OnceValues(func() (string, error) {
 func try(t *testing.T, o options, faults []fault) *result {
 	t.Helper()
 	if *listFlag {
-		t.Logf("%d nodes, worker: %v, parts: %v, spread: %v, reruns: %v, HTTP/2: %v",
-			o.nodes, o.worker, o.parts, o.spread, o.reruns, o.http2)
+		t.Logf("%d nodes, worker: %v, parts: %v, spread: %v, reruns: %v, full replay: %v, HTTP/2: %v",
+			o.nodes, o.worker, o.parts, o.spread, o.reruns, o.replaysAll, o.http2)
 		for _, f := range faults {
 			t.Log(f)
 		}
@@ -230,7 +232,7 @@ func TestSearch(t *testing.T) {
 			return
 		}
 		const actions = "restore interrupt forget leave remove wipe demote deploy idle drop parts " +
-			"stop exec-stop env route call"
+			"stop exec-stop env route call supersede overtake own-change"
 		for action := range strings.FieldsSeq(actions) {
 			if sum.actions[action] == 0 {
 				t.Errorf("none of the fixed seeds has the action %q: choose others with -chaos.list", action)

@@ -159,6 +159,7 @@ func (c *cluster) workerArgs() []string {
 	if c.r.o.reruns {
 		args = append(args, "--worker-reruns", "crash")
 	}
+	args = append(args, "--intents", "guilds,guild_members,guild_messages,message_content")
 	return append(args, "--accept-deploys", "--", "scripted", codeFile)
 }
 

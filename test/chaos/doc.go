@@ -15,5 +15,4 @@
 //
 // The same seed makes the same schedule, but not the same order of goroutines. So a failure may need several runs of
 // its seed to be seen again; the logs of a run that failed are kept. docs/testing.md has the commands.
-// its seed to be seen again; the logs of a run that failed are kept. docs/testing.md has the commands.
 package chaos

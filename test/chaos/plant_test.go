@@ -58,6 +58,17 @@ func TestJudgeFindsWhatIsPlanted(t *testing.T) {
 			r.worker.asksForKeys.Store(true)
 			killAndEmptyFile(r, r.worker.hasUnfinishedRun)
 		}, []string{"has begun twice", "the status counts 0 interrupted"}, withWorker},
+		"events that are left out, and a change that Discord hasn't made": {func(r *run) {
+			r.cluster.OK(names[0], "config", "set", "worker_replay=none")
+			_, resume, err := stopWorker(r, fault{})
+			r.cluster.Must(err)
+			time.Sleep(3 * second)
+			resume()
+			guild := r.communities[0].guild
+			channel := map[string]any{"id": r.cluster.Sim.TextChannels(guild)[0], "guild_id": guild, "name": "planted"}
+			_, err = r.cluster.Sim.Dispatch(guild, "CHANNEL_UPDATE", channel)
+			r.cluster.Must(err)
+		}, []string{"isn't superseded, and it has never begun", "it has the channels"}, withWorker},
 	} {
 		simtest.Sub(t, name, func(t *testing.T) {
 			o := virtualOptions(t, 1, 0)

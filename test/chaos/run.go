@@ -43,6 +43,7 @@ type options struct {
 	parts         bool          // the worker runs as parts, and has no replicated files
 	spread        bool          // it begins with worker_parts=manager
 	reruns        bool          // the worker has --worker-reruns crash, and not the default
+	replaysAll    bool          // the worker has worker_replay=all, and not the default
 	http2         bool          // Discord speaks HTTP/2 over TLS, and compresses its answers
 	idleTime      time.Duration // of the schedule, which comes on top of length
 	nonceOff      bool          // Discord forgets nonces: a planted fault that must be found
@@ -86,6 +87,8 @@ type run struct {
 	clocks   hold // held while a clock is wrong
 	members  hold // held while the voters change, may have to, or must not
 	backups  hold // held from a backup to its restore
+	// communities is empty without a worker.
+	communities []*community
 	// generation counts the restores that have happened, including a restore whose outcome isn't known yet.
 	generation atomic.Int64
 	// restoring is set while a node may have a restored state that no majority has.
@@ -177,7 +180,7 @@ func (o options) discordOptions() sim.Options {
 	discord := sim.Options{
 		Shards: o.shards, MaxConcurrency: o.shards, Guilds: guilds, ReplayBuffer: replay, Members: 20,
 		GlobalLimit: -1, NoRouteLimits: true, CommandLimit: -1, HeartbeatInterval: cmp.Or(o.beat, 5*time.Second),
-		SessionStarts: 10_000, KeepSent: sent,
+		SessionStarts: 10_000, KeepSent: sent, KeepHappened: o.worker,
 		Switches: sim.Switches{
 			SeqHoles: percent(), SeqRepeats: percent(), TrimOnHeartbeat: rng.IntN(2) == 0,
 			NonceOff: o.nonceOff, ResumedNotBuffered: rng.IntN(2) == 0, ReplacedCode: []int{4000, -1}[rng.IntN(2)],
@@ -222,9 +225,14 @@ func begin(t *testing.T, o options) *run {
 	r.seen = newSeen(r)
 	r.history = newHistory(r)
 	o.logf("seed %d: %d nodes, %d shards, %d messages/s for %v, network that breaks: %v, worker: %v, parts: %v, "+
-		"reruns: %v, HTTP/2: %v, Discord %+v",
-		o.seed, o.nodes, o.shards, o.rate, o.length, o.network, o.worker, o.parts, o.reruns, o.http2, discord.Switches)
+		"reruns: %v, full replay: %v, HTTP/2: %v, Discord %+v",
+		o.seed, o.nodes, o.shards, o.rate, o.length, o.network, o.worker, o.parts,
+		o.reruns, o.replaysAll, o.http2, discord.Switches)
+	if o.replaysAll {
+		r.cluster.OK(names[0], "config", "set", "worker_replay=all")
+	}
 	if o.worker {
+		r.communities = []*community{newCommunity(r, 0), newCommunity(r, 1)}
 		r.deployFirst(t)
 	}
 	if o.soak {
@@ -289,6 +297,10 @@ func (r *run) during(ctx context.Context, trouble func(context.Context)) {
 	}
 	load.Go(func() { r.books.write(ctx) })
 	load.Go(r.watchMajority)
+	for _, c := range r.communities {
+		wg.Go(func() { c.watch(ctx) })
+		load.Go(c.live)
+	}
 	if r.o.hasOrders() {
 		load.Go(func() { r.commands.run(ctx) })
 	}

@@ -31,6 +31,7 @@ type workerBooks struct {
 	settings  []settingsPut
 	variables []variableChange
 	stops     []*workerStop
+	misses    []cacheMiss
 	execs     map[uint64]*execRun // by execOrder.ID
 	deadJobs  map[string]bool     // those that excuseDeadLetter has excused
 }
@@ -63,6 +64,10 @@ type listenerRun struct {
 	callHasFailed       bool
 	err                 error
 }
+
+// hasAnswered reports whether a run has made its requests, with or without success. Most listeners of a community save
+// and request nothing.
+func (run *listenerRun) hasAnswered() bool { return !run.saved.IsZero() && !run.ended.IsZero() }
 
 func newWorkerBooks(r *run) *workerBooks {
 	return &workerBooks{
@@ -162,7 +167,9 @@ func (w *workerBooks) signsOfLife() (moments []span) {
 	}
 	for _, runs := range w.runs {
 		for _, run := range runs {
-			moments = append(moments, span{run.ended, run.ended})
+			if run.hasAnswered() {
+				moments = append(moments, span{run.ended, run.ended})
+			}
 		}
 	}
 	for _, stop := range w.stops {

@@ -97,12 +97,16 @@ func (w *workerBooks) problemsWithoutReruns(m fate, answers []time.Time, effects
 // problemsOfMissing judges a job that has never begun. Only the loss of a process together with its node explains that.
 // Events begin in order, so the loss must have come before the next message of the same shard and process began.
 func (w *workerBooks) problemsOfMissing(m said) []string {
+	return w.problemsOfMissedTurn(span{m.at, w.nextBeginning(m)})
+}
+
+// problemsOfMissedTurn is problemsOfMissing for a job that should have begun in a span of time.
+func (w *workerBooks) problemsOfMissedTurn(turn span) []string {
 	w.r.result.neverBegun++
-	turn := span{m.at, w.nextBeginning(m)}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	wasLost := func(s *workerStart) bool {
-		couldHaveRunIt := s.at.Before(turn.to) && !s.endedAt.Before(m.at)
+		couldHaveRunIt := s.at.Before(turn.to) && !s.endedAt.Before(turn.from)
 		return couldHaveRunIt && w.r.mayLoseNode(turn.within(s.life()))
 	}
 	if !slices.ContainsFunc(w.starts, wasLost) {

@@ -49,6 +49,9 @@ func (w *workerBooks) judge(ctx context.Context, fates []fate) (effects map[stri
 	if err != nil {
 		w.r.violate("the worker's file: %v", err)
 	}
+	for _, c := range w.r.communities {
+		c.judge()
+	}
 	shown := w.r.posts()
 	for _, m := range fates {
 		if !isForWorker(m.n) {
@@ -77,6 +80,7 @@ func (w *workerBooks) judge(ctx context.Context, fates []fate) (effects map[stri
 		w.judgeCalls()
 		w.judgeCanaries()
 	}
+	w.judgeMisses()
 	w.judgeVariables()
 	w.judgeMigrations()
 	w.r.result.processes = len(w.starts)
@@ -160,7 +164,7 @@ func (w *workerBooks) judgeRuns(job string, runs []*listenerRun) {
 // have found the job in its file.
 func (w *workerBooks) judgeStarts(job string, runs []*listenerRun) {
 	for _, run := range runs {
-		if run.ended.IsZero() || run.err != nil {
+		if !run.hasAnswered() || run.err != nil {
 			continue
 		}
 		for i, start := range w.starts {

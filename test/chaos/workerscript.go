@@ -52,6 +52,8 @@ type workerProgram struct {
 	launched time.Time
 	exchange *exchange // nil unless it is the child of a spread manager
 	state    workerState
+	// givenRoles are those that the process has given, and has then found in its cache.
+	givenRoles []givenRole
 }
 
 // script is the worker's main function.
@@ -79,7 +81,8 @@ func (w *workerBooks) script(process *testworker.Process) {
 	if children := w.chooseChildren(process, rng); len(children) > 0 {
 		p.Manage(children, w.script)
 	}
-	p.Serve(discord.IntentGuilds|discord.IntentGuildMessages|discord.IntentMessageContent, p.listen)
+	const messages = discord.IntentGuildMessages | discord.IntentMessageContent
+	p.Serve(discord.IntentGuilds|discord.IntentGuildMembers|messages, p.listen)
 }
 
 func (p *workerProgram) load() {
@@ -118,6 +121,9 @@ func (p *workerProgram) save() {
 }
 
 func (p *workerProgram) listen(e *testworker.Event) error {
+	if event, isOfCommunity := parseCommunityEvent(e.Type, e.Data); isOfCommunity {
+		return p.onCommunityEvent(e, &event)
+	}
 	switch e.Type {
 	case discord.EventMessageCreate:
 		return p.onMessage(e)

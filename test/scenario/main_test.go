@@ -26,7 +26,7 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	os.Exit(testcluster.Main(m, busyBot, eagerBot, failingBot, loadBot, publicBot))
+	os.Exit(testcluster.Main(m, busyBot, eagerBot, failingBot, loadBot, publicBot, roleBot))
 }
 
 // run runs a scenario.

@@ -26,7 +26,9 @@ type Event struct {
 	Key string
 	// Position is its place in the journal.
 	Position uint64
-	library  *library
+	// HasOvertaken means that it has come in the mode hold, before an older event.
+	HasOvertaken bool
+	library      *library
 }
 
 // Listener handles an event, on a goroutine of its own. An error stands for an exception that the library catches.

@@ -36,6 +36,8 @@ type Process struct {
 	Exec []string
 	// Leaked is the memory, in bytes, that the process has on top of its 64 MiB.
 	Leaked atomic.Uint64
+	// Cache is its library's cache.
+	Cache Cache
 
 	system     *system
 	output     func(worker.Line) // may be nil

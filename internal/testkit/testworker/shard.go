@@ -109,6 +109,7 @@ func (s *shard) readGateway() (mayReconnect bool) {
 			return true
 		}
 		s.awaitTurn()
+		s.Cache.update(m)
 		isAboutGuild := m.T == discord.EventGuildCreate || m.T == discord.EventGuildDelete
 		switch {
 		case m.T == discord.EventReady:
@@ -166,6 +167,11 @@ func (s *shard) receive(m payload) {
 	_ = json.Unmarshal(m.D, &marked) // what isn't an object has no mark
 	mark := marked.Botnode
 	e := &Event{Type: m.T, Data: m.D, Key: mark.Key, Position: mark.Pos}
+	for _, held := range s.held {
+		if e.Position != 0 && e.Position < held.Position { // a muted event has no position
+			held.HasOvertaken = true
+		}
+	}
 	switch mark.Mode {
 	case "run":
 		s.run(e)
