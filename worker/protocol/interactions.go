@@ -109,6 +109,7 @@ func (list *botInteractions) addNew(b *fsm.Bot, oldestValid int64) {
 		}
 		in := &Interaction{Interaction: deferral.Parse(e.Raw), Bot: list.bot, Pos: e.Pos, shard: e.Shard, readAt: e.At}
 		in.guild = e.Guild
+		in.run.stage = notBegun
 		in.recordName = fsm.DeferralName(in.Token)
 		list.all = append(list.all, in)
 		list.byToken[in.Token] = in

@@ -63,4 +63,4 @@ type firstAnswer struct {
 
 func (a *firstAnswer) raise(stage answerStage) { a.stage = max(a.stage, stage) }
 
-func (a *firstAnswer) mayHaveReachedDiscord() bool { return a.stage >= answerSent }
+func (a *firstAnswer) mayHaveReachedDiscord() bool { return a.stage != answerUnsent }

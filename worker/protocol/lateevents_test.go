@@ -93,6 +93,19 @@ func TestBotThatWasNotAwayGetsEveryEvent(t *testing.T) {
 	}
 }
 
+// The events of one batch all have the time of its first one.
+func TestChatIsAsOldAsItsIDSays(t *testing.T) {
+	r := newOutage(link.Settings{Replay: link.ReplayCurrent})
+	for range 3 {
+		r.commitWith(discord.EventMessageCreate, r.now+4*time.Second, `"author":{"id":"5"},`)
+	}
+	r.run(7 * time.Second)
+	r.login(link.Message{}, 0).pass(time.Second)
+	if len(r.began) != 3 {
+		t.Errorf("%d events ran", len(r.began))
+	}
+}
+
 // pause lets time go by in which the node has no contact with its cluster.
 func (r *rig) pause(d time.Duration) {
 	r.isCutOff = true

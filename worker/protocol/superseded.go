@@ -149,7 +149,7 @@ func (s *superseding) mustRun(v *view, e *fsm.Entry) bool {
 // sentAt returns when Discord first sent an event, by this node's clock.
 func (s *superseding) sentAt(e *fsm.Entry) int64 {
 	clockLead := s.host.interactionsOf(s.Ref.Bot).distance.ClockLead
-	return min(s.copy.delivery.pace.sentAt(e)+clockLead.Milliseconds(), e.At)
+	return s.copy.delivery.pace.sentAt(e) + clockLead.Milliseconds()
 }
 
 // mayPrecede is a quick test for precedes.

@@ -93,7 +93,9 @@ func (h *Host) newWorker(s *Supervisor, ref fsm.ConsumerRef, id uint64, settings
 	c.ownChanges = ownChanges{component: shared}
 	c.superseding = superseding{component: shared}
 	c.interactions = interactionRuns{component: shared}
-	c.life = lifecycle{component: shared, startup: startup{beganAt: h.at.Now}}
+	c.life = lifecycle{
+		component: shared, processes: processes{state: processesStarted}, startup: startup{beganAt: h.at.Now},
+	}
 	c.voice = voiceJoins{component: shared}
 	c.family = family{component: shared}
 	c.autoRestart = autoRestart{component: shared}
