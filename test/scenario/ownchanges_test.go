@@ -54,11 +54,19 @@ var roleBot = testbot.Bot{Name: "role", New: func(*testbot.Process) *botnode.Bot
 	return b
 }}
 
+// quickDiscord responds 2 ms after a change's event, when the shard's owner has read the event and not committed it.
+func quickDiscord() sim.Options {
+	o := testcluster.FewGuilds(3)
+	o.Latency = 4 * time.Millisecond
+	return o
+}
+
 func TestHandlerSeesItsOwnChange(t *testing.T) {
 	run(t, func(t *testing.T) {
-		c := newCluster(t, testcluster.Options(3))
+		c := newCluster(t, quickDiscord())
 		c.Program.Bot = roleBot
 		c.Three("--intents", "all")
+		c.OK("joe", "config", "set", "event_delay=200ms")
 		follower := c.Follower()
 		guild, user := c.joinAwayFrom(follower)
 		for i := range changesInARow {
@@ -78,9 +86,10 @@ func TestClientGetsEventBeforeResponse(t *testing.T) {
 		t.Skip("only the virtual clock can order what comes on two connections")
 	}
 	run(t, func(t *testing.T) {
-		c := newCluster(t, testcluster.Options(3))
+		c := newCluster(t, quickDiscord())
 		c.Proxies = true
 		c.Three("--intents", "all")
+		c.OK("joe", "config", "set", "event_delay=200ms")
 		follower := c.Follower()
 		guild, user := c.joinAwayFrom(follower)
 		for name, rights := range map[string]string{"plain": "rest,events", "catchup": "rest,events,catchup"} {
