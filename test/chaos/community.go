@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -137,13 +138,20 @@ func (c *community) watch(ctx context.Context) {
 	}
 }
 
+// deletesOtherMessage reports whether an event deletes a message that no member has written. A node may delete the
+// message of its own deferral, and hides that from the listeners. The caller holds the mutex.
+func (c *community) deletesOtherMessage(e *communityEvent) bool {
+	isItsMessage := func(earlier communityEvent) bool { return earlier.ID == e.ID }
+	return e.kind == discord.EventMessageDelete && !slices.ContainsFunc(c.events, isItsMessage)
+}
+
 // readEvents returns all events that a session has taken so far, in order.
 func (c *community) readEvents() []communityEvent {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	all := c.r.cluster.Sim.Happened(c.guild)
 	for _, h := range all[c.read:] {
-		if e, isOfCommunity := parseCommunityEvent(h.Kind, h.Data); isOfCommunity {
+		if e, isOfCommunity := parseCommunityEvent(h.Kind, h.Data); isOfCommunity && !c.deletesOtherMessage(&e) {
 			e.sent = span{c.lastRead, time.Now()}
 			c.events = append(c.events, e)
 		}
