@@ -75,7 +75,9 @@ var brokenAssumptions = map[string]struct {
 		change: after("takeover", fault(sim.Fault{Kind: "withhold", Event: "MESSAGE_DELETE", On: true})),
 		failed: "two_sessions",
 	},
-	"sessions far apart":  {options: sim.Options{SessionLag: 18 * time.Second, AckWindow: time.Minute}, failed: "two_sessions"},
+	"sessions far apart": {
+		options: sim.Options{SessionLag: 18 * time.Second, AckWindow: time.Minute}, failed: "two_sessions",
+	},
 	"no event of an edit": {change: withholdEdits, failed: "event_order"},
 	"no voice states": {
 		change: after("nonce", fault(sim.Fault{Kind: "withhold", Event: "VOICE_STATE_UPDATE", On: true})),

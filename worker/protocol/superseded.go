@@ -148,7 +148,10 @@ func (s *superseding) mustRun(v *view, e *fsm.Entry) bool {
 
 // sentAt returns when Discord first sent an event, by this node's clock.
 func (s *superseding) sentAt(e *fsm.Entry) int64 {
-	clockLead := s.host.interactionsOf(s.Ref.Bot).distance.ClockLead
+	var clockLead time.Duration
+	if list := s.host.interactionsOf(s.Ref.Bot); list != nil {
+		clockLead = list.distance.ClockLead
+	}
 	return s.copy.delivery.pace.sentAt(e) + clockLead.Milliseconds()
 }
 
