@@ -81,9 +81,6 @@ func editMember(c *call) reply {
 	return c.withMember(func(g *guild, id ID, _ raw) reply {
 		f := c.fields()
 		if ch, has := f["channel_id"]; has {
-			if g.voice[id] == nil && idIn(ch) != 0 {
-				return apiError(http.StatusBadRequest, 40032, "Target user is not connected to voice.")
-			}
 			c.srv.changes.putVoice(g, id, idIn(ch), "moved", false, false)
 		}
 		return ok(c.srv.changes.memberUpdate(g, id,
