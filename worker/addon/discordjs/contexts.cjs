@@ -26,6 +26,14 @@ const PAUSES_MS = 2000;
  * @property {number} askedAt since when it has no answer, by performance.now(). It is -Infinity if no answer is due,
  *   and Infinity if an answer is sure to come.
  */
+/**
+ * What the hooks need of the class Sleeps.
+ * @typedef {object} SleepFinder
+ * @property {(type: string) => void} noteResource
+ * @property {(promise: Context) => void} notePromise
+ * @property {(timer: import('./types.cjs').Timer, ms: number) => void} noteLongTimer
+ * @property {(continuation: Context) => boolean} explains
+ */
 
 /** What the hooks have recorded about a work. */
 class WorkState {
@@ -35,7 +43,7 @@ class WorkState {
   continuations = new Set();
   /** @type {Set<any>} the program's timers that lead into the background */
   longTimers = new Set();
-  /** @type {import('./sleeps.cjs').Sleeps | undefined} is set for an event of a backlog */
+  /** @type {SleepFinder | undefined} is set for an event of a backlog */
   sleeps;
   /** The work has begun to wait for an event of Discord. */
   awaitsEvent = false;
