@@ -105,8 +105,9 @@ func (l *Later) Supersedes(e *fsm.Entry, guilds *cache.Cache) Reason {
 	}
 	isGone := func(o object) bool { return l.objects[o].removedAt > e.Pos }
 	hasNewerChat := l.objects[object{kind: member, guild: e.Guild, id: s.user}].chatAt > e.Pos
+	hasLostItsObject := s.effect != removes && isGone(s.object)
 	switch {
-	case s.effect != removes && isGone(s.object), slices.ContainsFunc(s.dependencies(e), isGone):
+	case hasLostItsObject || slices.ContainsFunc(s.dependencies(e), isGone):
 		return Undone
 	case s.effect != creates && l.objects[s.object].setAt > e.Pos:
 		return Replaced

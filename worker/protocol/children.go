@@ -65,7 +65,8 @@ func (c *WorkerCopy) OfferChild(state *fsm.State, hello link.Message) *fsm.Offer
 func (f *family) mayBeManager() bool {
 	hasOwnEvents := f.cursor.isSet() || f.reports.wantedState >= fsm.CopyReady
 	isMain := f.Ref.Consumer == fsm.WorkerConsumer
-	return f.isManager || (isMain && !hasOwnEvents && !f.supervisor.keepsOneCursor)
+	mayBecomeOne := isMain && !hasOwnEvents && !f.supervisor.keepsOneCursor
+	return f.isManager || mayBecomeOne
 }
 
 func (f *family) becomeManager() {
