@@ -124,6 +124,10 @@ const (
 	// The disk on which a node runs a worker.
 	KindReportDisk Kind = 59
 
+	// What Discord refuses to one node.
+	KindReportDiscord Kind = 69
+	KindReturnShard   Kind = 55
+
 	// A worker's environment variables.
 	KindChangeEnv     Kind = 56
 	KindSetPlainNames Kind = 108
@@ -263,6 +267,9 @@ var table = map[Kind]func() Command{
 	KindCountSuperseded: func() Command { return new(CountSuperseded) },
 
 	KindReportDisk: func() Command { return new(ReportDisk) },
+
+	KindReportDiscord: func() Command { return new(ReportDiscord) },
+	KindReturnShard:   func() Command { return new(ReturnShard) },
 
 	KindChangeEnv:     func() Command { return new(ChangeEnv) },
 	KindAgeSavedFiles: func() Command { return new(AgeSavedFiles) },

@@ -339,7 +339,7 @@ func (c *UpdateCopy) stop(s *State, b *Bot, consumer *Consumer, cp *Copy) {
 		b.Releases.explainFailure(cp.Release, consumer.Why)
 	}
 	if dropOffers && IsOfWorker(consumer.Name) {
-		b.noteFailedTakeover(cp)
+		b.noteFailedTakeover(s, cp)
 	}
 	b.Interrupted += c.Ending.Interrupted
 	b.noticeAwaitedAnswers(consumer, cp)

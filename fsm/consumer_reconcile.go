@@ -129,7 +129,7 @@ func (reconciler) awaitsPromotion(cp *Copy) bool {
 }
 
 // mustLeave reports whether a copy can't stay where it is.
-func (x reconciler) mustLeave(cp *Copy) bool { return x.losesItsNode(cp) || x.leavesFullDisk(cp) }
+func (x reconciler) mustLeave(cp *Copy) bool { return x.losesItsNode(cp) || x.leavesHandicap(cp) }
 
 // losesItsNode reports whether a copy's supervisor or node stops, is gone or drains.
 func (x reconciler) losesItsNode(cp *Copy) bool {

@@ -154,6 +154,7 @@ func (c *Events) apply(s *State) Result {
 		// afterwards.
 		b.recordGap(GapRecord{Shard: sh.Key, Kind: "jump", From: sh.C, To: c.Evs[0].S, At: c.At})
 	}
+	b.noteResumed(sh)
 	b.fragments.drop(sh.Key, b.shards)
 	b.answers.expire(b.answersClock(c.At))
 	in := intake{at: c.At, sid: sh.session(s), handlers: s.handlersOf(sh.Owner, b)}

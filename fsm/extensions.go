@@ -46,6 +46,9 @@ const (
 
 	extensionAutoRestarts uint64 = 35
 	extensionSuperseded   uint64 = 36
+
+	extensionLackOfDiscord uint64 = 37
+	extensionResumeFacts   uint64 = 38
 )
 
 // extensions lists the state's extensions by number.
@@ -87,6 +90,8 @@ func (s *State) extensions() []extension {
 		{extensionHeartbeats, s.anyHeartbeat(), s.encodeHeartbeats, s.decodeHeartbeats},
 		{extensionAutoRestarts, s.anyAutoRestart(), s.encodeAutoRestarts, s.decodeAutoRestarts},
 		{extensionSuperseded, s.anySuperseded(), s.encodeSuperseded, s.decodeSuperseded},
+		{extensionLackOfDiscord, s.AnyLacksDiscord(), s.encodeLackOfDiscord, s.decodeLackOfDiscord},
+		{extensionResumeFacts, s.anyResumeFacts(), s.encodeResumeFacts, s.decodeResumeFacts},
 	}
 }
 

@@ -584,6 +584,7 @@ func (g *gen) files(b *Bot, cp Copy) Command {
 		&ChangePaths{b.Name, b.Files.Wanted, []string{"data", "more"}[:g.n("paths", 0, 2)]},
 		&ReportFileLimits{b.Name, cp.Node, FileLimits{Private: []string{"more"}}},
 		&CountSuperseded{ConsumerRef{b.Name, WorkerConsumer}, cp.ID, g.near(cp.Superseded + 1)},
+		&ReportDiscord{cp.Node, g.n("lacking", 0, 1) == 1},
 		&ReportDisk{b.Name, cp.Node, g.n("full", 0, 1) == 1},
 		&ChangeEnv{b.Name, g.near(b.Env.Rev), []EnvVariable{{"A", "v", "ci", int64(g.requests)}}, nil, true, head.Wait},
 		&ChangeEnv{Bot: b.Name, Rev: b.Env.Rev, Unset: []string{"A"}},

@@ -138,6 +138,8 @@ func samples() map[Kind]Command {
 		KindResetFiles:       &ResetFiles{Bot: "b", Rev: 2, Forget: true},
 		KindChangePaths:      &ChangePaths{Bot: "b", Old: dataPaths, New: []string{"a", "b"}},
 		KindCountSuperseded:  &CountSuperseded{ConsumerRef{"b", WorkerConsumer}, 1, 2},
+		KindReportDiscord:    &ReportDiscord{Node: joe, IsLacking: true},
+		KindReturnShard:      &ReturnShard{Bot: "b", Shard: ShardKey{2, 1}, Epoch: 3, To: joe},
 		KindReportDisk:       &ReportDisk{Bot: "b", Node: joe, IsFull: true},
 		KindReportFileLimits: &ReportFileLimits{Bot: "b", Node: joe, FileLimits: FileLimits{"u", dataPaths}},
 		KindChangeEnv:        &ChangeEnv{"b", 1, []EnvVariable{{"A", "v", "ci", 2}}, []string{"B"}, true, 3},

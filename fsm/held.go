@@ -26,7 +26,7 @@ func (c *HoldBots) apply(s *State) Result {
 // changes the store as time passes. Such commands are refused while the bots are held.
 func startsWork(k Kind) bool {
 	switch k {
-	case KindGrant, KindConnect, KindSuccession, KindLock, KindTick, KindFire, KindExpire, KindOffer:
+	case KindGrant, KindConnect, KindSuccession, KindLock, KindTick, KindFire, KindExpire, KindOffer, KindReturnShard:
 		return true
 	}
 	return false

@@ -227,7 +227,7 @@ func (s *State) applyParsed(c parsed) Result {
 func retainsBytes(cmd Command) bool {
 	switch cmd := cmd.(type) {
 	case *Events, *Fragment, *Fail, *Yield, *Permit, *ReleasePermit, *Grant, *Up, *Down, *Disconnect,
-		*Connect, *Import, *Sweep, *Succession, *Succeed, *Settle:
+		*Connect, *Import, *Sweep, *Succession, *Succeed, *Settle, *ReportDiscord, *ReturnShard:
 		return false
 	case *RememberAnswers, *Offer, *BeginCopy, *UpdateCopy, *Leave, *Ack, *RestartConsumer, *DropConsumer,
 		*ReportHazard, *DescribeCopy, *EndLingering, *ReportUse, *ReportFindings, *PutDeferral, *AddHistory,

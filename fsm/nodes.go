@@ -161,6 +161,7 @@ func (c *Forget) apply(s *State) Result {
 	// under a number that was used before.
 	n.Up = false
 	n.Draining = false
+	n.LacksDiscord = false
 	n.Enlisted = false
 	return Result{}
 }
@@ -233,6 +234,7 @@ func (c *Renew) apply(s *State) Result {
 	for _, n := range s.nodes {
 		n.Up = false
 		n.Inc = 0
+		n.LacksDiscord = false
 		n.Enlisted = false
 	}
 	clear(s.handlers)
@@ -249,6 +251,7 @@ func (c *Renew) apply(s *State) Result {
 		for _, sh := range b.sortedShards() {
 			sh.Owner = NodeRef{}
 			sh.From = NodeRef{}
+			sh.WorkedAt = ""
 			sh.Pin = ""
 			sh.PinWhy = WhyNormal
 			s.changes.touch(b.Name, sh.Key)

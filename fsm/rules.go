@@ -79,6 +79,9 @@ var rulesOf = map[Kind]uint64{
 
 	KindCountSuperseded: rulesSuperseded,
 
+	KindReportDiscord: rulesLackOfDiscord,
+	KindReturnShard:   rulesRefusedResume,
+
 	KindAgeSavedFiles: RulesSavedFiles,
 	KindNoteBackup:    RulesBackupFacts,
 
@@ -208,6 +211,9 @@ const (
 	rulesMigrationMoves = 10 // a migration that hasn't begun is taken from a node that stops, drains or is silent
 
 	rulesSuperseded = 11 // the count of superseded events, and the key worker_replay
+
+	rulesLackOfDiscord = 11 // the bots avoid a node that alone lacks Discord
+	rulesRefusedResume = 11 // a planned move is undone if Discord refuses the new owner's RESUME
 )
 
 // OldestHeldRules are the oldest rules at which an operator can keep a cluster with --hold-rules. Under these rules and

@@ -1,6 +1,10 @@
 package fsm
 
-import "github.com/botnode/botnode/discord"
+import (
+	"cmp"
+
+	"github.com/botnode/botnode/discord"
+)
 
 // Grant makes a node the owner of a shard.
 //
@@ -83,6 +87,7 @@ func (c *Grant) apply(s *State) Result {
 	sh.From = c.From
 	if !sh.Parked {
 		sh.Owner = c.To
+		sh.noteNewOwner(s, cmp.Or(previous, c.From))
 		if sh.Pin != c.To.ID && previous.ID != c.To.ID {
 			sh.Pin = ""
 			sh.PinWhy = WhyNormal
@@ -173,6 +178,7 @@ func (c *Ready) apply(s *State) Result {
 		b.endSharing(s, sh.Key)
 	}
 	sh.SID = c.SID
+	sh.WorkedAt = ""
 	sh.URL = c.URL
 	sh.C = c.S
 	sh.Intents = c.Intents

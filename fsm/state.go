@@ -49,6 +49,8 @@ type Node struct {
 	Enlisted bool   // the node's process belongs to the cluster's present run; see Enlist
 	// Weight and MaxShards are copied from the node's Up command.
 	Weight, MaxShards uint32
+	// LacksDiscord is the node's last ReportDiscord: see State.LacksDiscord.
+	LacksDiscord bool
 }
 
 // Shard is one gateway session and who owns it.
@@ -80,6 +82,8 @@ type Shard struct {
 	Succession bool
 	// Owes counts the events that SID has yet to deliver and that an earlier session has already delivered.
 	Owes uint64
+	// WorkedAt is the node on which the session has last worked, if that isn't the owner: see AwaitsResume.
+	WorkedAt string
 
 	// listed means that the cache knows all of the shard's guilds, from a READY. So if any other guild arrives, the bot
 	// has just been invited to it.
@@ -191,6 +195,8 @@ type Bot struct {
 	firstEpoch uint64
 	// Superseded adds up the CountSuperseded of the worker's copies.
 	Superseded uint64
+	// RefusedMoves are the moves of shards after which Discord has refused to resume the session.
+	RefusedMoves RefusedMoves
 
 	botReaders
 	interruptions

@@ -3,8 +3,7 @@ package fsm
 import "slices"
 
 // A worker's writes fail on a full disk, while its node may go on for long, since the files of the log are allocated in
-// advance. So each node reports whether the disk of its worker's folder is full. Copies then leave that node as they
-// leave one that drains, provided that another node can run them.
+// advance. So each node reports whether the disk of its worker's folder is full. That is a handicap.
 
 // ReportDisk records whether the disk of the folder in which a node runs the worker is full.
 //
@@ -42,45 +41,9 @@ func (c *ReportDisk) apply(s *State) Result {
 		}
 		n.DiskIsFull = c.IsFull
 		b.workerNodes[c.Node.ID] = n
-		for id, other := range b.workerNodes { // each node gets another try
-			other.hasFailedToTakeOver = false
-			b.workerNodes[id] = other
-		}
+		b.forgetFailedTakeovers()
 		return Result{}
 	})
-}
-
-// WrittenFiles returns the state files that the program has written, and would lack on any other node.
-func (f *Folder) WrittenFiles() []string {
-	return slices.DeleteFunc(slices.Clone(f.StateFiles), func(path string) bool { return path == DotEnv })
-}
-
-// leavesFullDisk reports whether a copy has to run elsewhere because its node's disk is full. It stays if the program
-// has data there that isn't replicated: writes that fail are better than a start without that data.
-func (x reconciler) leavesFullDisk(cp *Copy) bool {
-	n := x.b.nodeOf(cp)
-	if !n.DiskIsFull || !x.isWorker() || len(n.WrittenFiles()) > 0 {
-		return false
-	}
-	return nil != x.find(func(other *Copy) bool {
-		there := x.b.nodeOf(other)
-		hasRoom := there.Supervisor != 0 && !there.DiskIsFull // nothing is known of the disk of a `botnode run`
-		mayWork := other.State == CopyActive || (other.State < CopyActive && !there.hasFailedToTakeOver)
-		return hasRoom && mayWork && x.mayStart(other)
-	})
-}
-
-// noteFailedTakeover is called when a copy has failed soon after its start. The program may work only where the disk is
-// full, so it runs there again once it has failed on all other nodes.
-func (w *Worker) noteFailedTakeover(failed *Copy) {
-	if n := w.nodeOf(failed); n.Supervisor != 0 && w.anyFullDisk() {
-		n.hasFailedToTakeOver = true
-		w.workerNodes[n.Node.ID] = n
-	}
-}
-
-func (w *Worker) anyFullDisk() bool {
-	return slices.ContainsFunc(w.WorkerNodes(), func(n WorkerNode) bool { return n.DiskIsFull })
 }
 
 // anyDiskFacts reports whether the snapshot needs the section of full disks. A node's failure outlasts the record of a

@@ -4,6 +4,8 @@ import "testing"
 
 func fullDisk(node NodeRef) *ReportDisk { return &ReportDisk{Bot: testBot, Node: node, IsFull: true} }
 
+func noDiscord(node NodeRef) *ReportDiscord { return &ReportDiscord{Node: node, IsLacking: true} }
+
 func hasWritten(node NodeRef, files ...string) *ReportFolder {
 	return &ReportFolder{Bot: testBot, Node: node, Folder: Folder{StateFiles: files}}
 }
@@ -21,6 +23,13 @@ func TestWorkerLeavesAFullDiskOnlyForABetterOne(t *testing.T) {
 		"no other node offers":  {[]Command{raise(2, CopyGone), fullDisk(joe)}, stays},
 		"its data is only here": {[]Command{hasWritten(joe, "bot.db"), fullDisk(joe)}, stays},
 		"it only has a .env":    {[]Command{hasWritten(joe, ".env"), fullDisk(joe)}, leaves},
+
+		"it lacks Discord":          {[]Command{noDiscord(joe)}, leaves},
+		"all lack Discord":          {[]Command{noDiscord(mike), noDiscord(joe)}, stays},
+		"room, but no Discord":      {[]Command{noDiscord(mike), fullDisk(joe)}, stays},
+		"Discord, but no room":      {[]Command{fullDisk(mike), noDiscord(joe)}, leaves},
+		"no Discord, but its data":  {[]Command{hasWritten(joe, "bot.db"), noDiscord(joe)}, stays},
+		"the other has it back too": {[]Command{noDiscord(mike), noDiscord(joe), &ReportDiscord{Node: mike}}, leaves},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := plainBench(t)

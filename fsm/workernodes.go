@@ -32,7 +32,7 @@ type WorkerNode struct {
 	Installs map[uint64]Install // by the release's number
 	// DiskIsFull means that the disk of the node's folder has next to no room left.
 	DiskIsFull bool
-	// hasFailedToTakeOver means that the program has failed on this node since some node's disk has filled.
+	// hasFailedToTakeOver means that the program has failed on this node since some node has got a handicap.
 	hasFailedToTakeOver bool
 }
 

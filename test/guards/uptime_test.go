@@ -27,20 +27,20 @@ func uptimeGuards() []guard {
 		{
 			name: "uptime/full-disk", protects: "A worker moves to a disk that has room.",
 			file: "fsm/consumer_reconcile.go",
-			cut:  " || x.leavesFullDisk(cp)",
+			cut:  " || x.leavesHandicap(cp)",
 			with: "",
 			test: "TestWorkerLeavesAFullDiskOnlyForABetterOne",
 		},
 		{
 			name: "uptime/full-disk-data", protects: "A full disk doesn't part a worker from its only data.",
-			file: "fsm/workerdisk.go",
+			file: "fsm/workerhandicap.go",
 			cut:  " || len(n.WrittenFiles()) > 0",
 			with: "",
 			test: "TestWorkerLeavesAFullDiskOnlyForABetterOne",
 		},
 		{
 			name: "uptime/full-disk-return", protects: "A worker that fails elsewhere may run on a full disk.",
-			file: "fsm/workerdisk.go",
+			file: "fsm/workerhandicap.go",
 			cut:  " && !there.hasFailedToTakeOver",
 			with: "",
 			test: "TestWorkerThatFailsElsewhereReturnsToAFullDisk",

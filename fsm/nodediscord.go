@@ -1,0 +1,70 @@
+package fsm
+
+import "slices"
+
+// ReportDiscord records whether a node lacks Discord: see State.LacksDiscord.
+//
+// Guard: the process is the node's newest, and is up. If a late repeat brings back an old report, the node sends the
+// right one again.
+type ReportDiscord struct {
+	Node      NodeRef
+	IsLacking bool
+}
+
+// Kind implements Command.
+func (*ReportDiscord) Kind() Kind { return KindReportDiscord }
+
+func (c *ReportDiscord) encode(w *writer) {
+	w.ref(c.Node)
+	w.bool(c.IsLacking)
+}
+
+func (c *ReportDiscord) decode(r *reader) {
+	c.Node = r.ref()
+	c.IsLacking = r.bool()
+}
+
+func (c *ReportDiscord) apply(s *State) Result {
+	n := s.node(c.Node)
+	if n == nil {
+		return noNode
+	}
+	if n.LacksDiscord == c.IsLacking {
+		return Result{}
+	}
+	n.LacksDiscord = c.IsLacking
+	for _, b := range s.bots {
+		b.forgetFailedTakeovers()
+	}
+	s.reconcileConsumers()
+	return Result{}
+}
+
+// LacksDiscord reports whether a node has lost Discord's API while another node had it, and hasn't had it back for
+// long. An outage of Discord doesn't make it true. The fault is the machine's, so it outlasts the node's process.
+func (s *State) LacksDiscord(node NodeRef) bool {
+	n := s.nodes[node.ID]
+	return n != nil && n.LacksDiscord
+}
+
+// NodesWithDiscord returns the ids of the nodes that are up and don't lack Discord, sorted.
+func (s *State) NodesWithDiscord() []string {
+	return slices.DeleteFunc(s.Nodes(), func(id string) bool { return !s.nodes[id].Up || s.nodes[id].LacksDiscord })
+}
+
+// AnyLacksDiscord reports whether LacksDiscord is true of some node.
+func (s *State) AnyLacksDiscord() bool {
+	return slices.ContainsFunc(sortedValues(s.nodes), func(n *Node) bool { return n.LacksDiscord })
+}
+
+func (s *State) encodeLackOfDiscord(w *writer) {
+	for _, n := range sortedValues(s.nodes) {
+		w.bool(n.LacksDiscord)
+	}
+}
+
+func (s *State) decodeLackOfDiscord(r *reader) {
+	for _, n := range sortedValues(s.nodes) {
+		n.LacksDiscord = r.bool()
+	}
+}
