@@ -80,7 +80,7 @@ func putConfig(q *request) error {
 
 // keysUnknownToOlderClients are left out by the command line of earlier versions, whatever it was asked to change.
 var keysUnknownToOlderClients = []string{
-	"worker_settings", "alert_error_text", "interrupted_notice", "dead_menu_notice",
+	"follow_worker", "worker_settings", "alert_error_text", "interrupted_notice", "dead_menu_notice",
 	link.KeyMaxMemory, link.KeyRestartAt,
 }
 
@@ -163,6 +163,11 @@ func (q *request) configure(ctx context.Context, bot string, rev uint64, config 
 	}
 	if c.WorkerSettings[link.KeyReplay] != "" {
 		if err := q.needsRules(fsm.KindCountSuperseded, "the key worker_replay (unlike --worker-replay)"); err != nil {
+			return 0, err
+		}
+	}
+	if c.FollowWorker != nil {
+		if err := q.needsRules(fsm.KindPinLeader, "the key follow_worker"); err != nil {
 			return 0, err
 		}
 	}

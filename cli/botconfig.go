@@ -55,15 +55,18 @@ var botKeyTable = append([]botKey{
 		"(shards LO to HI out of N), or manual (only those started with `shard connect`)", set: setShards,
 		effect: "immediately. Once shards are connected, " +
 			"only manual or a value that selects those same shards is allowed; any other is rejected"},
-	{name: "placement", usage: "how shards are assigned to nodes: " +
+	{name: "placement", usage: "how shards and the worker are assigned to nodes: " +
 		"spread (over all nodes), or node IDs in order of preference, such as prefer:joe,mike+robert " +
 		"(joe first, then mike and robert, then any other)", set: setPlacement, effect: effectImmediate},
 	{name: "failback", usage: "after a failover, " +
-		"move shards back to their preferred node once it has stayed up for failback_after",
+		"move shards and the worker back to their preferred node once it has stayed up for failback_after",
 		set: setFailback, effect: effectImmediate},
 	{name: "failback_after", set: setFailbackAfter, effect: effectImmediate,
-		usage: "how long a preferred node must stay up before shards move back to it (default 10s); " +
+		usage: "how long a preferred node must stay up before the bot moves back to it (default 10s); " +
 			"doubles if it keeps failing"},
+	{name: "follow_worker", set: setFollowWorker, effect: effectImmediate,
+		usage: "in a cluster with one bot, move the shards and the leadership to the node of its worker, " +
+			"unless the worker is spread (default true)"},
 	{name: "retain_bytes",
 		usage: "total size of the recent events kept for clients of the event stream, in bytes or with a unit, " +
 			"such as 64MiB",
@@ -218,6 +221,18 @@ func setFailback(c botConfig, v string) error {
 		return fmt.Errorf("invalid value %q: must be true or false", v)
 	}
 	c.Failback = b
+	return nil
+}
+
+func setFollowWorker(c botConfig, v string) error {
+	follows, err := userinput.Bool(v)
+	if err != nil {
+		return fmt.Errorf("invalid value %q: must be true or false", v)
+	}
+	c.FollowWorker = nil
+	if !follows {
+		c.FollowWorker = &follows
+	}
 	return nil
 }
 

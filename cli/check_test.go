@@ -26,6 +26,7 @@ var badValues = map[string][]string{
 	"files": {"[.]", "[data, ../data]"}, "accept_deploys": {"maybe"},
 	"worker_defer": {"maybe"}, "worker_linger": {"-1s"}, "worker_linger_voice": {"25h"},
 	"worker_load_timeout": {"-1s"}, "worker_quiet_timeout": {"2"}, "worker_pace": {"maybe"},
+	"follow_worker":     {"maybe"},
 	"worker_replay":     {"some"},
 	"standby_stateless": {"maybe"}, "worker_canary": {"-1s"},
 	"cluster_name": {strings.Repeat("x", 65), `"a\tb"`},

@@ -133,6 +133,7 @@ func configLines(c fsm.Config) []configLine {
 		{"placement", yamlText(c.Placement)},
 		{"failback", strconv.FormatBool(c.Failback)},
 		{"failback_after", (time.Duration(c.FailbackAfterMS) * time.Millisecond).String()},
+		{"follow_worker", strconv.FormatBool(c.FollowsWorker())},
 		{"retain_bytes", strconv.FormatInt(c.RetainBytes, 10)},
 		{"max_attempts", strconv.Itoa(c.MaxAttempts)},
 		{"identify_reserve", strconv.Itoa(c.IdentifyReserve)},
@@ -340,6 +341,7 @@ func (a configCommands) diff(now api.BotConfig, change func(*fsm.Config) error) 
 		return nil, err
 	}
 	before := configLines(c)
+	hadParts := c.WorkerParts != ""
 	if err := change(&c); err != nil {
 		return nil, err
 	}
@@ -349,7 +351,17 @@ func (a configCommands) diff(now api.BotConfig, change func(*fsm.Config) error) 
 	if !a.printDiff(before, configLines(c)) {
 		return nil, nil
 	}
+	if !hadParts && c.WorkerParts != "" {
+		a.warnOfHome(c.Placement)
+	}
 	return json.Marshal(c)
+}
+
+// warnOfHome tells a user who spreads a bot that its home, which `botnode setup` may have set, prevents that.
+func (a configCommands) warnOfHome(placement string) {
+	if p, _ := fsm.ParsePlacement(placement); len(p.Names()) == 1 {
+		a.warnf("all parts run on the bot's home, %s, until `botnode config set placement=spread`", p.Names()[0])
+	}
 }
 
 // printDiff prints the keys that differ, and how each change takes effect. It reports whether any key differs.

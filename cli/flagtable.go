@@ -76,9 +76,9 @@ var seedFlags = []flagDef{
 		usage: "how shards are assigned to nodes: spread (over all nodes), or node IDs in order of preference, " +
 			"such as prefer:joe,mike+robert (joe first, then mike and robert, then any other)"},
 	{scope: scopeSeed, name: "failback", def: false,
-		usage: "after a failover, move shards back to their preferred node once it has stayed up for --failback-after"},
+		usage: "after a failover, move the bot back to its preferred node once it has stayed up for --failback-after"},
 	{scope: scopeSeed, name: "failback-after", value: "DURATION", def: "10s",
-		usage: "how long a preferred node must stay up before shards move back to it; doubles if it keeps failing"},
+		usage: "how long a preferred node must stay up before the bot moves back to it; doubles if it keeps failing"},
 	{scope: scopeSeed, name: "worker-parts", value: "manager|N|N/TOTAL|off", def: "off",
 		usage: "run a sharded worker on all nodes: manager spreads the children of its sharding manager, " +
 			"and N or N/TOTAL starts the program once for each of N ranges of shards"},

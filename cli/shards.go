@@ -136,27 +136,3 @@ func (a shardCommands) show(s api.Shard) {
 	}
 	a.printFields(rows)
 }
-
-func (a shardCommands) takeover() *cobra.Command {
-	c := &cobra.Command{
-		Use: "takeover --to ID", Short: "Move all of the bot's shards to one node and pin them there", Args: exactly(),
-		Long: "Move all of the bot's shards to one node and pin them there until that node stops, " +
-			"is drained or is removed. " + unpinText,
-	}
-	to := c.Flags().String("to", "", "the `NODE` to move the shards to")
-	release := c.Flags().Bool("release", false, "unpin the shards and return to automatic placement")
-	return a.remote(c, commandTimeout, func(ctx context.Context, client *api.Client, _ []string) error {
-		if (*to == "") != *release {
-			return usagef("takeover needs --to ID or --release")
-		}
-		if err := client.Takeover(ctx, *to); err != nil {
-			return err
-		}
-		if *release {
-			a.printf("the shards are not pinned any more\n")
-			return nil
-		}
-		a.printf("%s has all shards\n", *to)
-		return nil
-	})
-}

@@ -42,6 +42,9 @@ func (s *slowStreak) note(isSlow, wasHeartbeat bool) {
 	s.trips++
 }
 
+// IsLineSlow reports, on the leader, whether the last round trips to a follower were slow.
+func (r *Raft) IsLineSlow(id string) bool { return r.Progress()[id].slow.trips >= slowTrips }
+
 // watchLine gives the leadership away if this node's line to the others is slow. Raft keeps such a leader as long as
 // its heartbeats get through, and the whole cluster would be as slow as that one line.
 //

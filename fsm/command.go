@@ -91,6 +91,12 @@ const (
 	KindAllow           Kind = 126
 	KindCountSuperseded Kind = 68
 
+	// The node on which a worker runs, and the leadership that follows it.
+	KindReturnWorker     Kind = 76
+	KindReportPort       Kind = 77
+	KindPinLeader        Kind = 78
+	KindAnnounceTransfer Kind = 79
+
 	// A restart of a worker because of its memory, or on a schedule.
 	KindRestartBySetting Kind = 88
 
@@ -265,6 +271,11 @@ var table = map[Kind]func() Command{
 	KindNoteBackup: func() Command { return new(NoteBackup) },
 
 	KindCountSuperseded: func() Command { return new(CountSuperseded) },
+
+	KindReturnWorker:     func() Command { return new(ReturnWorker) },
+	KindReportPort:       func() Command { return new(ReportPort) },
+	KindPinLeader:        func() Command { return new(PinLeader) },
+	KindAnnounceTransfer: func() Command { return new(AnnounceTransfer) },
 
 	KindReportDisk: func() Command { return new(ReportDisk) },
 

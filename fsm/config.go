@@ -22,11 +22,13 @@ type Config struct {
 	Shards string `json:"shards"`
 	// Placement is "spread" or "prefer:a,b+c".
 	Placement string `json:"placement"`
-	// Failback returns shards to a preferred node once it is back and stable.
+	// Failback returns shards and the worker to a preferred node once it is back and stable.
 	Failback bool `json:"failback"`
 	// FailbackAfterMS is how long that node must first have been up without a break, in
 	// milliseconds.
 	FailbackAfterMS int64 `json:"failback_after_ms"`
+	// FollowWorker has the shards and the leadership follow the worker; nil stands for true.
+	FollowWorker *bool `json:"follow_worker,omitempty"`
 	// Presence is the raw object of the presence that IDENTIFY carries.
 	Presence json.RawMessage `json:"presence,omitempty"`
 	// Journal says which event types enter the journal without a handler:
@@ -219,6 +221,9 @@ func (c *Configure) apply(s *State) Result {
 		cfg.AlertErrorText = nil
 		cfg.WorkerMaxMemory = 0
 		cfg.WorkerRestartAt = ""
+	}
+	if !s.hasRules(rulesHome) {
+		cfg.FollowWorker = nil
 	}
 	policies, err := cfg.Policies()
 	if err != nil {

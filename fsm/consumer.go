@@ -171,6 +171,8 @@ type Copy struct {
 	Crashed bool   // the copy is stopping, and its end wasn't planned
 	Version uint64 // the consumer's Version when the copy was started
 	Release uint64 // the bot's current release when the copy was started
+	// IsPaused means that an offered copy waits for its supervisor's pause after a crash.
+	IsPaused bool
 	// Placement is the bot's placement setting when the copy was started.
 	Placement string
 	// Intents are the intents in the copy's IDENTIFY. From is the journal position as of which the copy gets its

@@ -28,10 +28,15 @@ func (c *RestartConsumer) decode(r *reader) {
 	c.Wait.decodeLast(r)
 }
 
-func (c *RestartConsumer) apply(s *State) Result {
+func (c *RestartConsumer) apply(s *State) Result { return c.restart(s, true) }
+
+func (c *RestartConsumer) restart(s *State, isByOperator bool) Result {
 	return c.change(s, func(b *Bot, consumer *Consumer) Result {
 		isNew := c.Version == consumer.Version+1
 		if isNew && consumer.Name == WorkerConsumer {
+			if isByOperator {
+				b.retryFailedMoves()
+			}
 			b.restartAll(s, c.Wait)
 		} else if isNew {
 			consumer.Version++
@@ -82,6 +87,9 @@ func (c *DropConsumer) apply(s *State) Result {
 		}
 		for _, d := range dropped {
 			delete(b.consumers.byName, d.Name)
+		}
+		if IsOfWorker(c.Consumer) {
+			b.Home = Home{}
 		}
 		b.indexWorker()
 		return Result{}

@@ -103,7 +103,7 @@ func (c *RestartBySetting) apply(s *State) Result {
 	if c.Scheduled != 0 {
 		past.lastScheduled = c.Scheduled
 	}
-	return c.Restart.apply(s)
+	return c.Restart.restart(s, false)
 }
 
 // MayRestartBySetting reports whether the command would have an effect. It has none unless its copy is active and

@@ -101,7 +101,8 @@ func (c *Offer) apply(s *State) Result {
 		return res
 	}
 	return c.change(s, func(_ *Bot, consumer *Consumer) Result {
-		if _, repeat := consumer.Copy(c.Copy.ID); repeat {
+		if repeated := consumer.find(func(cp *Copy) bool { return cp.ID == c.Copy.ID }); repeated != nil {
+			repeated.IsPaused = false
 			return Result{}
 		}
 		if len(consumer.Copies) >= MaxCopies {
@@ -216,7 +217,8 @@ type UpdateCopy struct {
 	// Why says how the copy has crashed, and is empty for a planned end. With CopyGone, Why may replace the reason that
 	// was given with CopyStopping.
 	Why string
-	// Failed removes the offers of the copy's supervisor, so that another supervisor is tried.
+	// Failed means that the copy has crashed before it had served for long. The offers of its supervisor are then
+	// paused, or removed so that another supervisor is tried.
 	Failed bool
 	// Suspects are the open events that a crash counts against.
 	Suspects []uint64
@@ -313,12 +315,14 @@ func (c *UpdateCopy) stop(s *State, b *Bot, consumer *Consumer, cp *Copy) {
 	supervisor := cp.Supervisor
 	running := cp.isRunning()
 	dropOffers := c.Failed && running
+	x := newReconciler(s, b, consumer)
+	isFailedMove := dropOffers && x.isFailedMove(cp)
 	// A node reports CopyStopping after its copy's last progress. So a copy that goes without it was on a silent node.
 	if c.State == CopyGone {
 		b.loseCopy(consumer, cp, cmp.Or(why, reasonNodeEnded))
 	}
 	switch {
-	case why != "" && running && c.Ending.Blameless:
+	case why != "" && running && (c.Ending.Blameless || isFailedMove):
 		b.recordCrash(consumer, cp, why)
 	case why != "" && running:
 		b.recordCrash(consumer, cp, why)
@@ -337,6 +341,13 @@ func (c *UpdateCopy) stop(s *State, b *Bot, consumer *Consumer, cp *Copy) {
 	case why != "" && cp.Crashed: // a better reason for a crash that is recorded already
 		b.explainCrash(consumer, cp, why)
 		b.Releases.explainFailure(cp.Release, consumer.Why)
+		b.Home.explainFailedMove(cp, consumer.Why)
+	}
+	if !c.Failed {
+		x.noteRanWell(cp)
+	} else if dropOffers && x.judgeFailedStart(cp) {
+		consumer.pauseOffers(supervisor)
+		dropOffers = false
 	}
 	if dropOffers && IsOfWorker(consumer.Name) {
 		b.noteFailedTakeover(s, cp)

@@ -48,7 +48,7 @@ type QuietWait struct {
 // WaitsForQuiet reports whether a restart waits for a quiet moment.
 func (c *Consumer) WaitsForQuiet() bool { return c.Quiet.Copy != 0 }
 
-// beginQuietWait makes a restart wait for a quiet moment. The restart has just raised the consumer's version.
+// beginQuietWait makes a fail-back, or a restart that has just raised the consumer's version, wait for a quiet moment.
 func (c *Consumer) beginQuietWait(limit WaitLimit) {
 	if active := c.inState(CopyActive); active != nil && limit != NoWait {
 		c.Quiet = QuietWait{Copy: active.ID, Version: c.Version, Limit: limit}
@@ -60,7 +60,8 @@ func (c *Consumer) beginQuietWait(limit WaitLimit) {
 func (x reconciler) dropNeedlessWait() {
 	active := x.inState(CopyActive)
 	sameCopy := active != nil && active.ID == x.Quiet.Copy
-	if !sameCopy || x.Quiet.Version != x.Version || x.mustLeave(active) || !x.isOld(active) {
+	isToBeReplaced := sameCopy && (x.isOld(active) || x.b.Home.IsReturning)
+	if !isToBeReplaced || x.Quiet.Version != x.Version || x.mustLeave(active) {
 		x.Quiet = QuietWait{}
 	}
 }

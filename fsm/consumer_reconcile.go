@@ -28,11 +28,12 @@ type reconciler struct {
 	s         *State
 	b         *Bot
 	placement Placement
+	pin       string // State.WorkerPin
 }
 
 func newReconciler(s *State, b *Bot, c *Consumer) reconciler {
 	placement, _ := ParsePlacement(b.Config.Placement) // a placement that can't be parsed prefers no node
-	return reconciler{c, s, b, placement}
+	return reconciler{c, s, b, placement, s.WorkerPin(b)}
 }
 
 // reconcile takes the next steps towards the goal that one copy is active and needs no replacement. For a consumer of
@@ -146,9 +147,11 @@ func (x reconciler) outdated(active *Copy) bool {
 	if x.IsPart() { // parts move one at a time: see rebalance
 		return false
 	}
-	// A fail-back is a move back to a preferred node. There is none if the active copy would have to end before its
-	// successor starts. If the preferred node couldn't start the program, each new try would end the running copy
-	// again.
+	if x.followsHomeRules() {
+		return x.movesNow(active)
+	}
+	// Older rules don't remember failed moves. So they have no fail-back if the active copy would have to end before
+	// its successor starts: each new try would end the running copy again.
 	failback := x.b.Config.Failback && active.Hazard.Level < HazardExclusive && active.Handover == "" &&
 		!x.hasFiles(active)
 	if !failback && active.Placement == x.b.Config.Placement {
@@ -158,9 +161,6 @@ func (x reconciler) outdated(active *Copy) bool {
 		return cp.State < CopyActive && !cp.Standby && x.mayStart(cp) && x.group(cp) < x.group(active)
 	})
 }
-
-// group returns the rank of a copy's node in the bot's placement. Lower groups are preferred.
-func (x reconciler) group(cp *Copy) int { return x.placement.Group(cp.Node.ID) }
 
 // stopNeedless stops the copies that await a promotion which will never come.
 func (x reconciler) stopNeedless() {
@@ -231,6 +231,7 @@ func (x reconciler) replace(active *Copy) {
 		if active != nil && active.Leaving {
 			x.drain(active)
 		}
+	case offer.IsPaused: // its supervisor is about to repeat it
 	case nil != x.find(func(cp *Copy) bool { return x.writesElsewhere(cp, offer) }):
 		// The worker's replicated files are in use under another supervisor than the offer's. If the active copy's own
 		// supervisor can start the successor, the files needn't move, so wait for that supervisor's offer. It makes a
@@ -301,6 +302,7 @@ func (x reconciler) endFirst(active *Copy) {
 // drain makes the active copy, if there is one, drain: the copy finishes the events that the journal has by now.
 func (x reconciler) drain(active *Copy) {
 	if active != nil {
+		x.noteRanWell(active)
 		active.State = CopyDraining
 		active.DrainLimit = x.b.LastPos
 	}
@@ -322,6 +324,7 @@ func (x reconciler) promote(cp *Copy) {
 	next.State = CopyActive
 	x.Started = max(x.Started, next.Version)
 	x.noteArrival(next.Supervisor)
+	x.notePromotion(&next)
 	x.Supervisor = next.Supervisor
 	x.remove(func(o *Copy) bool { return o.ID == next.ID })
 	x.Copies = append(x.Copies, next)
@@ -388,7 +391,7 @@ func (x reconciler) bestOffer(active *Copy, standby bool) *Copy {
 
 // mayStandBy reports whether a copy may run as the standby of the active copy.
 func (x reconciler) mayStandBy(cp, active *Copy) bool {
-	return cp.Supervisor != active.Supervisor && !cp.Exclusive && !x.writesElsewhere(active, cp)
+	return cp.Supervisor != active.Supervisor && !cp.Exclusive && !cp.IsPaused && !x.writesElsewhere(active, cp)
 }
 
 // dropCopies removes the copies and the execs at node processes that are gone. The caller has to reconcile the
@@ -396,6 +399,7 @@ func (x reconciler) mayStandBy(cp, active *Copy) bool {
 func (b *Bot) dropCopies(gone func(NodeRef) bool, why string) {
 	maps.DeleteFunc(b.workerNodes, func(_ string, n WorkerNode) bool { return gone(n.Node) })
 	b.dropExecs(gone, why)
+	b.Home.forgetFailedMoves(func(f FailedMove) bool { return gone(f.Node) })
 	for _, c := range sortedValues(b.consumers.byName) {
 		for i := range c.Copies {
 			if cp := &c.Copies[i]; gone(cp.Node) && cp.isRunning() {

@@ -97,7 +97,7 @@ func TestWhichCopyRuns(t *testing.T) {
 	}{
 		"one of all offers":          {running, nil, "1 active, 2 offered, 3 offered"},
 		"again where its files are":  {running, then{crash(1, false)}, "2 offered, 3 starting"},
-		"elsewhere after a failure":  {running, then{crash(1, true)}, "2 starting"},
+		"elsewhere after a failure":  {running, then{crash(1, false), crash(3, true)}, "2 starting"},
 		"elsewhere if its node dies": {running, then{&Down{Node: joe}}, "2 starting"},
 		"a deploy overlaps":          {running, then{restart}, "1 active, 2 offered, 3 starting"},
 		"and hands over":             {running, then{restart, raise(3, CopyReady)}, "1 draining, 2 offered, 3 active"},

@@ -112,7 +112,7 @@ func TestExecKeepsTheFilesAtItsNode(t *testing.T) {
 	b := execBench(t)
 	ref := ExecRef{testBot, 7, joe}
 	b.wantCode(Conflict, &StartExec{ExecRef{testBot, 7, mike}, false})
-	b.must(&StartExec{ref, false}, crash(1, true))
+	b.must(&StartExec{ref, false}, crash(1, false), crash(3, true))
 	b.throughSnapshot()
 	b.wantStarted("") // although mike has an offer
 	b.must(offer(4, joe))

@@ -49,6 +49,9 @@ const (
 
 	extensionLackOfDiscord uint64 = 37
 	extensionResumeFacts   uint64 = 38
+
+	extensionHomes      uint64 = 40
+	extensionLeadership uint64 = 41
 )
 
 // extensions lists the state's extensions by number.
@@ -92,6 +95,8 @@ func (s *State) extensions() []extension {
 		{extensionSuperseded, s.anySuperseded(), s.encodeSuperseded, s.decodeSuperseded},
 		{extensionLackOfDiscord, s.AnyLacksDiscord(), s.encodeLackOfDiscord, s.decodeLackOfDiscord},
 		{extensionResumeFacts, s.anyResumeFacts(), s.encodeResumeFacts, s.decodeResumeFacts},
+		{extensionHomes, s.anyHome(), s.encodeHomes, s.decodeHomes},
+		{extensionLeadership, s.Leadership != Leadership{}, s.Leadership.encode, s.Leadership.decode},
 	}
 }
 

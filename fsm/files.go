@@ -231,6 +231,7 @@ func (c *ResetFiles) apply(s *State) Result {
 func (w *Worker) renewFiles(s *State) {
 	w.abandonExecs()
 	clear(w.workerNodes)
+	w.Home = Home{Port: w.Home.Port}
 	if s.hasRules(RulesClusterPaths) {
 		w.wantAllFiles()
 		w.Files.Restored = w.Files.Set.Len()+w.Files.Put.Len() > 0

@@ -238,6 +238,7 @@ func (c *Renew) apply(s *State) Result {
 		n.Enlisted = false
 	}
 	clear(s.handlers)
+	s.Leadership = Leadership{} // the terms may be those of another cluster
 	for _, name := range s.BotNames() {
 		b := s.bots[name]
 		for key, p := range b.permits {

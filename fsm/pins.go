@@ -2,7 +2,7 @@ package fsm
 
 // Pin binds shards to a node, or removes their pins. The leader moves a pinned shard to its node and leaves it there:
 // neither load balancing nor fail-back moves it. A pin ends when the node's process ends, when the node is drained or
-// removed, and when the shard has to be granted elsewhere.
+// removed, and when the shard has to be granted elsewhere. A pin with WhyTakeover holds for the worker too.
 //
 // Guard: Rev equals Bot.PinRev, or else a late repeat would bring an older pin back. The shards are of the layout in
 // force, and To is up and not draining. A repeat that carries what is already in force is answered OK.
@@ -78,6 +78,10 @@ func (c *Pin) apply(s *State) Result {
 		sh.PinWhy = why
 	}
 	b.PinRev++
+	if why == WhyTakeover && s.hasRules(rulesHome) {
+		b.retryFailedMoves()
+		s.reconcileConsumers()
+	}
 	return Result{Version: b.PinRev}
 }
 

@@ -147,6 +147,10 @@ func TestRollbackToARemoteSupervisor(t *testing.T) {
 // churn takes a random step of a node. A calm one is what a healthy node does.
 func (b *bench) churn(r *rand.Rand, node NodeRef, calm bool) {
 	rs, w := &b.bot().Releases, b.worker()
+	if paused := w.find(func(cp *Copy) bool { return cp.Node == node && cp.IsPaused }); paused != nil {
+		b.must(offer(paused.ID, node))
+		return
+	}
 	if nil == w.find(func(cp *Copy) bool { return cp.Node == node && cp.State == CopyOffered }) {
 		o := offer(b.next, node)
 		o.Copy.WantsStandby = r.IntN(3) == 0

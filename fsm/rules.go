@@ -82,6 +82,11 @@ var rulesOf = map[Kind]uint64{
 	KindReportDiscord: rulesLackOfDiscord,
 	KindReturnShard:   rulesRefusedResume,
 
+	KindReturnWorker:     rulesHome,
+	KindReportPort:       rulesHome,
+	KindPinLeader:        rulesHome,
+	KindAnnounceTransfer: rulesHome,
+
 	KindAgeSavedFiles: RulesSavedFiles,
 	KindNoteBackup:    RulesBackupFacts,
 
@@ -211,6 +216,7 @@ const (
 	rulesMigrationMoves = 10 // a migration that hasn't begun is taken from a node that stops, drains or is silent
 
 	rulesSuperseded = 11 // the count of superseded events, and the key worker_replay
+	rulesHome       = 11 // a worker returns to its home node, and stays after crashes; shards and leadership follow it
 
 	rulesLackOfDiscord = 11 // the bots avoid a node that alone lacks Discord
 	rulesRefusedResume = 11 // a planned move is undone if Discord refuses the new owner's RESUME

@@ -252,6 +252,8 @@ type State struct {
 	agreed   HashPoint
 	erasures erasures
 	backups  BackupFacts
+	// Leadership is used from rulesHome on.
+	Leadership Leadership
 
 	// clientsRev counts the changes that may have ended a client's session or moved it to another
 	// connection. It is local to this node: neither replicated nor saved.

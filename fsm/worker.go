@@ -10,6 +10,7 @@ type Worker struct {
 	Files       Files
 	Releases    Releases
 	Env         Env
+	Home        Home
 	uploads     [targets]upload
 	workerNodes map[string]WorkerNode // by id
 

@@ -68,8 +68,8 @@ func TestNoFailBackToAFullDisk(t *testing.T) {
 	b := workerBench(t, `,"placement":"prefer:joe","failback":true`)
 	b.must(setUp(joe, WorkerSetup{}), setUp(mike, WorkerSetup{}), fullDisk(joe))
 	b.must(offer(1, mike), raise(1, CopyReady), offer(2, mike), offer(3, joe))
-	b.wantStarted("1 active")
-	b.must(&ReportDisk{Bot: testBot, Node: joe})
+	b.wantCode(Old, returnTo(joe))
+	b.must(&ReportDisk{Bot: testBot, Node: joe}, returnTo(joe), b.quietMoment(1))
 	b.wantStarted("1 active, 3 starting")
 }
 

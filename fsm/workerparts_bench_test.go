@@ -117,8 +117,10 @@ func (b *partsBench) supervise(node NodeRef) {
 
 func (b *partsBench) keepOffer(consumer string, node NodeRef) {
 	c, _ := b.bot().Consumer(consumer)
-	if c.find(func(cp *Copy) bool { return cp.Node == node && cp.State == CopyOffered }) == nil {
+	if offered := c.find(func(cp *Copy) bool { return cp.Node == node && cp.State == CopyOffered }); offered == nil {
 		b.propose(b.newOffer(consumer, node))
+	} else if offered.IsPaused {
+		b.propose(offer(offered.ID, node))
 	}
 }
 

@@ -26,6 +26,7 @@ func (x reconciler) takeRound() {
 	x.b.dropOrphans()
 	x.b.dropLapsedSources()
 	x.b.followInstalls(x.Consumer) // it waits for the nodes that still have copies
+	x.endNeedlessReturn()
 	x.roll()
 	x.rebalance()
 	x.stepAll()
@@ -49,7 +50,7 @@ func (x reconciler) stepAll() {
 	pathsWait := x.settlePaths()
 	putWaits := x.settlePut()
 	execWaits := x.settleExecs()
-	allMustEnd := pathsWait || putWaits || execWaits || x.Stop.InForce
+	allMustEnd := pathsWait || putWaits || execWaits || x.Stop.InForce || x.partsMoveWithFiles()
 	x.step(allMustEnd || x.b.Config.HasRanges())
 	for _, c := range x.b.workerParts() {
 		part := x
@@ -271,7 +272,7 @@ func (x reconciler) gainOfMove() int {
 		return 0
 	case x.group(offer) == x.group(active):
 		return max(x.load(active.Supervisor)-x.load(offer.Supervisor), 0)
-	case x.b.Config.Failback || active.Placement != x.b.Config.Placement:
+	case x.mayFailBack() || x.isOrderedTo(active, offer):
 		return MaxConsumers
 	}
 	return 0

@@ -40,6 +40,19 @@ func (n *Node) followLeadership(life context.Context, changes <-chan consensus.L
 	}
 }
 
+// followWorker gives the leadership to the node that runs the worker. A failure only costs some speed.
+func (n *Node) followWorker(ctx context.Context, id string) {
+	r := n.raft.Load()
+	if r.IsLineSlow(id) { // that node would give the leadership away again
+		return
+	}
+	if err := r.TransferLeadership(ctx, id); err != nil {
+		n.log.Info("the leadership doesn't follow the worker for now", zap.String("to", id), zap.Error(err))
+		return
+	}
+	n.log.Info("the leadership has followed the worker", zap.String("to", id))
+}
+
 // askEarlierTerms finds out when the earlier leaders can last have answered a node's request for freshness. That lets
 // the shard manager give an unreachable node's shards away sooner. Without an answer, as from voters of an older
 // version, the shard manager counts a node's silence from the beginning of this term.

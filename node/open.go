@@ -172,7 +172,8 @@ func (n *Node) makeManager() {
 	}
 	n.manager = shard.NewManager(shard.Options{
 		Self: n.self, Machine: n.machine, Proposer: &n.late, Cluster: clusterView{n}, Bots: run,
-		SyncNodes: n.o.SyncNodes, SyncTimeout: n.o.SyncTimeout, DelayIdentify: n.awaitsIntents, Hide: n.Hide,
+		FollowWorker: n.followWorker,
+		SyncNodes:    n.o.SyncNodes, SyncTimeout: n.o.SyncTimeout, DelayIdentify: n.awaitsIntents, Hide: n.Hide,
 		Wall: n.Wall, Clock: n.Now, Reached: (&clockView{n: n}).reached, RequireIntents: n.o.RequireIntents,
 		RenewSilent: n.o.RenewSilent, MaxBacklog: n.o.MaxBacklog, OnFull: n.backlog.full, Slots: n.o.Workers,
 		HandlerTimeout: n.o.HandlerTimeout, Metrics: n.o.Metrics, Observer: n.recorder, Logger: n.log,

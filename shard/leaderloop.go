@@ -68,6 +68,7 @@ func (l *leaderLoop) newLeader() *protocol.Leader {
 	led.Permits = &l.permits
 	l.startSyncTimeout()
 	led.Self = l.m.o.Self
+	led.Term = l.term
 	led.Await = l.m.o.SyncNodes
 	led.AwaitUntil = l.awaitUntil
 	led.Begun = l.begun
@@ -278,6 +279,7 @@ func (l *leaderLoop) plan() (wait time.Duration, leads bool) {
 	}
 	led.LeadsAlone = l.m.o.Cluster.LeadsAlone()
 	led.StalledAt = protocol.Time(l.m.stalledAt.Load())
+	led.Wall = l.m.o.Wall().UnixMilli()
 	var held, dueSoon bool
 	l.m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		l.observePermits(s)
@@ -362,6 +364,9 @@ func (l *leaderLoop) log(a protocol.LeaderPropose) {
 			l.m.log.Info("resharding: the bot has too many guilds for its shard count",
 				zap.String("bot", c.Bot), zap.Uint32("shards", c.Total))
 		}
+	case *fsm.ReturnWorker:
+		l.m.log.Info("the worker returns to its preferred node at the next quiet moment",
+			zap.String("bot", c.Bot), zap.Stringer("to", c.Returns.To))
 	case *fsm.Rewind:
 		l.m.log.Warn("a schedule's last run was recorded with a time in the future; resetting that time to now",
 			zap.String("code", "schedule_ahead"),
@@ -381,6 +386,9 @@ func (l *leaderLoop) handleResult(a protocol.LeaderPropose, r fsm.Result, err er
 			zap.Stringer("result", r.Code), zap.String("why", r.Msg), zap.Error(err))
 	} else {
 		l.log(a)
+		if c, isTransfer := a.Cmd.(*fsm.AnnounceTransfer); isTransfer && l.m.o.FollowWorker != nil {
+			l.m.wg.Go(func() { l.m.o.FollowWorker(l.m.ctx, c.Transfers.To.ID) })
+		}
 	}
 	l.notify()
 }

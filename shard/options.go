@@ -108,6 +108,8 @@ type Options struct {
 	// waits at most SyncTimeout.
 	SyncNodes   []string
 	SyncTimeout time.Duration
+	// FollowWorker gives the leadership to the worker's node, whose id it gets. May be nil.
+	FollowWorker func(ctx context.Context, id string)
 	// DelayIdentify is passed on to protocol.Leader.DelayIdentify. May be nil.
 	DelayIdentify func(*fsm.Bot) bool
 	// Wall is the clock by which events get their age; nil means time.Now.

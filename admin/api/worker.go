@@ -65,6 +65,8 @@ type Worker struct {
 	// Node and Where say where the active copy runs, as in WorkerCopy. Both are "" if no copy is active.
 	Node  string `json:"node"`
 	Where string `json:"where"`
+	// Home says where the worker should run.
+	Home WorkerHome `json:"home,omitzero"`
 	// Copies lists the program's processes. It also has an item in the state "offered" for each supervisor that offers
 	// to start a process.
 	Copies []WorkerCopy `json:"copies"`

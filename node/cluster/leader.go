@@ -85,11 +85,21 @@ func (l *Leader) Acquire(ctx context.Context) (term uint64, err error) {
 		})
 		done()
 		if err == nil {
-			return term, nil
+			return term, l.keepLeadership(ctx, term)
 		}
 		if ctx.Err() != nil {
 			return 0, fmt.Errorf("%w: a restore must run on the leader, "+
 				"and this node failed to become the leader", errs.ErrNoQuorum)
 		}
 	}
+}
+
+// keepLeadership keeps the leadership from following the worker before a restore has begun. The restore ends that.
+func (l *Leader) keepLeadership(ctx context.Context, term uint64) error {
+	follows := false
+	l.o.State.View(func(s *fsm.State) { _, follows = s.FollowsWorker() })
+	if !follows {
+		return nil
+	}
+	return l.proposeInTerm(ctx, term, &fsm.PinLeader{Term: term})
 }

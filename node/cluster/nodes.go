@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/node/peers"
 	"github.com/botnode/botnode/replica"
@@ -73,15 +75,43 @@ func (n *Nodes) SetVoter(ctx context.Context, id string, voter bool) error {
 
 // TransferLeadership has another node lead.
 func (n *Nodes) TransferLeadership(ctx context.Context, to string) error {
+	leader := n.o.Raft.Leader()
 	if to != "" {
 		if err := n.o.Peers.CheckMember(to); err != nil {
 			return err
 		}
-		if n.o.Raft.Leader().ID == to {
-			return nil
+		if leader.ID == to {
+			return n.keepLeader(ctx, leader)
 		}
 	}
-	return n.askLeader(ctx, peers.Request{Kind: "transfer", ID: to})
+	if err := n.askLeader(ctx, peers.Request{Kind: "transfer", ID: to}); err != nil {
+		return err
+	}
+	election, cancel := context.WithTimeout(ctx, electionTime)
+	defer cancel()
+	earlierTerm := leader.Term
+	err := pause.Until(election, func() bool {
+		leader = n.o.Raft.Leader()
+		return leader.Known && (leader.Term > earlierTerm || leader.ID == to)
+	})
+	if err != nil {
+		return fmt.Errorf("%w: the leader has stepped down, and no other is known yet", errs.ErrUnknownOutcome)
+	}
+	return n.keepLeader(ctx, leader)
+}
+
+// keepLeader keeps the leadership from following the worker, unless the operator has chosen the worker's node.
+func (n *Nodes) keepLeader(ctx context.Context, leader consensus.Leader) error {
+	needsPin := false
+	n.o.State.View(func(s *fsm.State) {
+		worker, _ := s.FollowsWorker()
+		needsPin = s.Allows(fsm.KindPinLeader) && worker.ID != leader.ID
+	})
+	if !needsPin {
+		return nil
+	}
+	_, err := n.o.State.Command(ctx, &fsm.PinLeader{Term: leader.Term})
+	return err
 }
 
 func (n *Nodes) askLeader(ctx context.Context, req peers.Request) error {

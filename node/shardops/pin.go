@@ -101,6 +101,11 @@ func (o *Ops) pin(ctx context.Context, p pinRequest) error {
 	if err := o.State.AwaitLeader(ctx); err != nil {
 		return err
 	}
+	if p.why == fsm.WhyTakeover && p.to != "" { // even if the shards are pinned there, the worker gets a new try
+		if err := o.proposePin(ctx, &p); err != nil {
+			return err
+		}
+	}
 	for ctx.Err() == nil {
 		var pinned, moved bool
 		o.State.View(func(s *fsm.State) { pinned, moved = p.done(s) })

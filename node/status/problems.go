@@ -358,7 +358,7 @@ var advisoryCodes = []string{
 	"rules_held", "rules_not_held", "caches_differ", "requests_rate_limited",
 	"worker_overlap_unsafe", "worker_standby_unsafe", "worker_standby_database",
 	"worker_not_deployed", "worker_rolled_back", "worker_state_files", "worker_code_differs",
-	"worker_memory_limit_low", "worker_memory_unknown", "heartbeat_failed",
+	"worker_memory_limit_low", "worker_memory_unknown", "worker_away", "worker_port_moved", "heartbeat_failed",
 }
 
 // Health sums the problems up: ok, degraded or down.

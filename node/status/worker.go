@@ -146,7 +146,9 @@ func describeWorker(s *fsm.State, b *fsm.Bot, c *fsm.Consumer, now time.Time) *a
 		Lost: c.Lost, Stale: c.Stale, Thrown: c.Thrown, Late: c.Late, TimedOut: c.TimedOut, Deferred: b.Deferred,
 		Interrupted: b.Interrupted, Superseded: b.Superseded,
 	}
-	if active, ok := c.Active(); ok {
+	active, hasActive := c.Active()
+	w.Home = describeHome(s, b, &active)
+	if hasActive {
 		w.Node = active.Node.ID
 		w.Where = active.Where
 		w.Handover = handover(&active)

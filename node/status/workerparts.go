@@ -20,6 +20,8 @@ func describeParts(w *api.Worker, b *fsm.Bot, past *workerHistory, now time.Time
 	if b.Config.WorkerParts != "" && b.HasReplicatedPaths() {
 		w.NotSpread = "only one node can use the bot's replicated files. If they are only secrets or configuration, " +
 			"move them to `botnode env` or into the deployed code, and run `botnode files remove PATH`"
+	} else if b.Config.WorkerParts != "" && len(w.Home.Nodes) == 1 {
+		w.NotSpread = "the placement prefers " + w.Home.Nodes[0] + "; run `botnode config set placement=spread`"
 	}
 	if len(parts) == 0 {
 		past.parts = nil

@@ -56,6 +56,7 @@ func (f *finder) worker(b *api.Bot) {
 	if w.State == api.WorkerActive || w.State == api.WorkerReplacing || w.State == api.WorkerStopped {
 		f.cannotTakeOver(b)
 	}
+	f.workerHome(w)
 	f.memoryLimit(w)
 	f.stateFiles(w)
 	f.differentCode(w)

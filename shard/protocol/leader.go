@@ -59,6 +59,9 @@ type shardID struct {
 type Leader struct {
 	// Self is this node's process, which counts as heard without a request for freshness.
 	Self fsm.NodeRef
+	// Term is the Raft term. Wall is the time of the next Plan, in Unix milliseconds.
+	Term uint64
+	Wall int64
 	// LeadsAlone means that this node is the only voter. It then never counts as silent.
 	LeadsAlone bool
 	// StalledAt is when this process last came back from a stall that made it silent, also as a follower; 0 if never.
@@ -108,6 +111,8 @@ type Leader struct {
 	budgetAskedAt map[string]Time // when each bot's budget was last requested
 	backoffs      map[string]*identifyBackoff
 	growths       map[string]growth
+	returns       map[string]candidate // the node to which each bot's worker is about to return
+	following     following
 
 	quietSince  map[fsm.NodeRef]Time // since when each owner has asked without becoming fresh: see Refuses
 	unreachable map[fsm.NodeRef]bool
@@ -140,6 +145,7 @@ func NewLeader(t Timing, established Time) *Leader {
 		budgetAskedAt: make(map[string]Time),
 		backoffs:      make(map[string]*identifyBackoff),
 		growths:       make(map[string]growth),
+		returns:       make(map[string]candidate),
 		GrowAtGuilds:  GrowAtGuilds,
 		Permits:       new(PermitHistory),
 
@@ -214,6 +220,7 @@ func (l *Leader) Plan(now Time, s *fsm.State) []LeaderAction {
 	l.countShards(s)
 	l.expireStranded(now)
 	l.forgetRemoved(s)
+	l.observeWorker(now, s, live)
 	for _, name := range s.BotNames() {
 		b := s.Bot(name)
 		l.planAvoided(now, name, live)
@@ -224,6 +231,8 @@ func (l *Leader) Plan(now Time, s *fsm.State) []LeaderAction {
 		l.planLocks(now, s, b, live)
 		l.planCopies(now, s, b, live)
 		l.planExecs(now, s, b, live)
+		l.planReturn(now, s, b, live)
+		l.planLeadership(now, s, b)
 		l.planSweep(now, s, b)
 	}
 	return l.out

@@ -98,8 +98,9 @@ func (l *Leader) planShards(now Time, s *fsm.State, b *fsm.Bot, live map[string]
 		if l.adoptLeftEntries(now, s, b, sh, live) {
 			continue
 		}
-		if IsManual(b) && live[sh.Owner.ID].target && sh.Pin != want[i] && !l.isStranded(b, sh) {
-			continue // a manual shard moves only for a pin, a drain, or an owner that can't reach Discord
+		isHeld := IsManual(b) || l.following.holdsShards
+		if isHeld && live[sh.Owner.ID].target && sh.Pin != want[i] && !l.isStranded(b, sh) {
+			continue // such a shard moves only for a pin, a drain, or an owner that can't reach Discord
 		}
 		if want[i] != "" && want[i] != sh.Owner.ID {
 			l.rebalance(now, b, sh, where, live[sh.Owner.ID], live[want[i]])
@@ -111,7 +112,8 @@ func (l *Leader) planShards(now Time, s *fsm.State, b *fsm.Bot, live map[string]
 // desiredNodes returns the node that each of a bot's shards should be on.
 func (l *Leader) desiredNodes(b *fsm.Bot, where fsm.Placement, placed []Assignment, live map[string]liveNode) []string {
 	// Without failback, shards stay where they are when a preferred node comes back.
-	keep := len(where.Prefer) > 0 && !b.Config.Failback
+	keep := len(where.Prefer) > 0 && !b.Config.Failback && l.following.settledOn.None()
+	where = l.following.preferWorker(where)
 	want := Assign(placed, l.capAvoided(placed, l.targets(b, where, live)), keep)
 	if len(l.avoided) > 0 && slices.Contains(want, "") {
 		assignLeftovers(placed, want, l.targets(b, where, live), keep)
@@ -172,6 +174,8 @@ func (l *Leader) rebalance(now Time, b *fsm.Bot, sh fsm.Shard, where fsm.Placeme
 		minUptime = 0 // the owner is draining or shutting down
 	case sh.SID == "", b.Next != 0:
 		return // no move without a session, or while the bot is getting more shards
+	case to.ref == l.following.settledOn:
+		minUptime = 0 // the shard has waited for the worker to settle
 	case where.Group(to.ref.ID) < where.Group(from.ref.ID): // the placement prefers the new node
 		why = fsm.WhyTakeover
 		minUptime = l.failbackAfter(b, to.ref.ID)

@@ -124,6 +124,7 @@ const (
 	FindingStateFile = "state_file" // the absolute path of a file that the program has read, and then written
 	FindingCache     = "cache"      // a package that keeps a database in memory, such as enmap
 	FindingDatabase  = "database"   // a database that the program has opened: its address, its file or its package
+	FindingPort      = "port"       // the number of a fixed port on which the program listens
 )
 
 // The values of Message.Op for a deploy in which the old copy and its successor overlap. They are used only on the link
@@ -225,6 +226,9 @@ type Message struct {
 	// Confirms, in an add-on's hello, means that the add-on can send OpBegan and OpQuit. The add-on of an older
 	// `botnode run` can't.
 	Confirms bool `json:"confirms,omitempty"`
+	// Notes, in an add-on's hello, means that the add-on understands OpNote. Path belongs to that op.
+	Notes bool   `json:"notes,omitempty"`
+	Path  string `json:"path,omitempty"`
 	// Standby, in start and in the welcome of an add-on, means that the copy is a standby: the add-on is to hold the
 	// program's start-up work back until the copy becomes active. In ready it means that the add-on is doing so, and
 	// that another ready follows when the program has loaded.
@@ -257,6 +261,7 @@ type Message struct {
 
 	Event  uint64   `json:"event,omitempty"`  // in error, began, final and quit: an event's position
 	Events []uint64 `json:"events,omitempty"` // in done, idle and quit: the positions of events
+	Began  []uint64 `json:"began,omitempty"`  // in done: the other events that have begun since the previous done
 
 	// These three are in done, and count what has happened since the previous done.
 	Failed   uint64 `json:"failed,omitempty"`    // listeners that have thrown an error

@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"cmp"
+	"strconv"
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/worker/link"
@@ -16,6 +17,9 @@ type findings struct {
 	found    fsm.Findings
 	proposed fsm.Findings
 	call     *Call
+	// port is the first port on which the program has listened, or 0, and portCall is its proposal.
+	port     uint64
+	portCall *Call
 }
 
 // add takes a link.OpFinding, or a link.OpHazard, which names a periodic job or a port. A database counts only if
@@ -27,6 +31,10 @@ func (f *findings) add(m link.Message, warnsOfDatabase bool) {
 		found.Job = cmp.Or(found.Job, m.Why)
 	case m.Kind == link.FindingStateFile:
 		found.StateFile = cmp.Or(found.StateFile, m.What)
+	case m.Kind == link.FindingPort && f.port == 0:
+		if port, err := strconv.ParseUint(m.What, 10, 16); err == nil {
+			f.port = port
+		}
 	case m.Kind == link.FindingCache:
 		found.Cache = cmp.Or(found.Cache, m.What)
 	case m.Kind == link.FindingDatabase && warnsOfDatabase:
@@ -44,6 +52,20 @@ func (f *findings) report(h *Host, state *fsm.State, ref fsm.ConsumerRef, id uin
 	}
 	f.proposed = f.found
 	f.call = h.propose(&fsm.ReportFindings{ConsumerRef: ref, ID: id, Findings: f.found})
+}
+
+// reportPort proposes the port of the active copy, or of one of its children, once.
+func (c *WorkerCopy) reportPort(state *fsm.State) {
+	f := &c.findings
+	if c.isChild() {
+		ofParent := &c.family.parent.findings
+		ofParent.port = cmp.Or(ofParent.port, f.port)
+	}
+	isActiveProgram := c.Ref.Consumer == fsm.WorkerConsumer && c.status.state == fsm.CopyActive
+	isUnreported := c.host.committed(f.portCall) && f.portCall == nil // committed repeats a proposal that has failed
+	if isActiveProgram && isUnreported && f.port != 0 && state.Allows(fsm.KindReportPort) {
+		f.portCall = c.host.propose(&fsm.ReportPort{Bot: c.Ref.Bot, ID: c.ID, Number: f.port})
+	}
 }
 
 // warnsOfDatabase reports whether it is worth a warning if the program opens a database now. That is so for a waiting

@@ -50,7 +50,8 @@ type offerer struct {
 type offer struct {
 	// id is 0 if there is no offer.
 	id uint64
-	// recorded means that the offer has committed. An offer with an id that isn't recorded has an unknown outcome.
+	// recorded means that the offer has committed. An offer with an id that isn't recorded has an unknown outcome, or
+	// is paused.
 	recorded bool
 }
 
@@ -198,6 +199,10 @@ func (o *offerer) followOffer(state *fsm.State, consumer *fsm.Consumer) {
 	case !listed: // the state takes a supervisor's offers away when one of its copies fails
 		h.Forget(o.offer.id)
 		o.backoff.noteFailure(h.at.Now)
+	case record.IsPaused: // after the pause makeOffer repeats the offer, which lets it start
+		o.backoff.noteFailure(h.at.Now)
+		o.offer.recorded = false
+		return
 	case record.State >= fsm.CopyStopping: // the start was called off
 		h.Forget(o.offer.id)
 	case o.mayStart(state, &record):

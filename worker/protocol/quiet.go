@@ -29,6 +29,8 @@ type quietWait struct {
 	// version identifies the last restart that has waited for this copy. Its wait ends at deadline at the latest.
 	version  uint64
 	deadline Time
+	// isWaiting means that the state had that wait at the last step. A fail-back has no version of its own.
+	isWaiting bool
 	// call is the last proposal that tells the state what the restart waits for.
 	call *Call
 	// hurried means that the copy drains for a restart that was told not to wait. The drain then doesn't wait for
@@ -38,7 +40,8 @@ type quietWait struct {
 
 // begin sets the deadline when the copy first sees that the restart with a version waits for it.
 func (w *quietWait) begin(version uint64, now Time, longest time.Duration) {
-	if w.version != version {
+	if w.version != version || !w.isWaiting {
+		w.isWaiting = true
 		w.version = version
 		w.deadline = now + longest
 		// Later menus don't count, or a busy panel would prolong the wait.
@@ -100,10 +103,14 @@ func (c *WorkerCopy) checkQuietWait(v *view) {
 
 	recorded := v.consumer.Quiet
 	// recorded.Copy is the copy for which a restart waits, if any does.
+	w.isWaiting = w.isWaiting && recorded.Copy == c.ID
 	if !c.host.committed(w.call) || recorded.Copy != c.ID {
 		return
 	}
 	longest := longestQuietWait(recorded.Limit, &c.settings)
+	if recorded.Limit == fsm.DefaultWait && v.bot.Home.IsReturning { // no copy lingers for one on another node
+		longest = millis(c.settings.QuietTimeoutMS)
+	}
 	w.begin(recorded.Version, c.now(), longest)
 	if c.autoRestart.memoryCannotWait() {
 		w.deadline = c.now()

@@ -134,6 +134,7 @@ func (c *WorkerCopy) step(state *fsm.State) {
 	}
 	if c.isServing() {
 		c.findings.report(c.host, state, c.Ref, c.ID)
+		c.reportPort(state)
 		c.reports.send(c.host, c.ack)
 		return
 	}

@@ -32,7 +32,7 @@ const (
 // verdict is what the cluster is told about the end of a worker's copy.
 type verdict struct {
 	// failedStart means that the program has failed before it had served for healthyAfter. The supervisor's offer is
-	// then taken away for a while, so that another supervisor is tried.
+	// then paused or taken away for a while.
 	failedStart bool
 	// suspects are the positions of the events that the crash counts against.
 	suspects []uint64

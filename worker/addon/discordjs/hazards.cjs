@@ -25,6 +25,7 @@ function reportJobHazard(file) {
 function reportPortHazard(port) {
   reported = true;
   link.sendHazard(`listens on port ${port}`, true);
+  link.sendFinding('port', String(port), true);
 }
 
 module.exports = { reportJobHazard, reportPortHazard };

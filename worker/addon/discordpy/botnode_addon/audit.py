@@ -39,6 +39,7 @@ def _bind(sock: Any, address: Any) -> None:
     if is_tcp and address[1]:
         fixed_ports.add(address[1])
         reports.hazard(f"listens on port {address[1]}")
+        reports.finding(reports.PORT, str(address[1]))
 
 
 _EVENTS: dict[str, Callable[..., None]] = {

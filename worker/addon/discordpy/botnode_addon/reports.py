@@ -17,6 +17,7 @@ from .environment import KEY, URL
 STATE_FILE = "state_file"
 CACHE = "cache"
 DATABASE = "database"
+PORT = "port"
 
 # How long the node may take to accept a report, in seconds.
 TIMEOUT = 5.0

@@ -1,0 +1,18 @@
+package api
+
+// WorkerHome says on which node a worker should run, and why it doesn't.
+type WorkerHome struct {
+	// Nodes are the home nodes: those that the placement prefers most. Failback is the setting failback.
+	Nodes    []string `json:"nodes,omitempty"`
+	Failback bool     `json:"failback,omitempty"`
+	// IsReturning means that a fail-back has begun, and may be waiting for a quiet moment.
+	IsReturning bool `json:"is_returning,omitempty"`
+	// Pin is the node of `botnode takeover`, or "".
+	Pin string `json:"pin,omitempty"`
+	// FailedMoves says, by node, how the program has failed to start after a move to that node.
+	FailedMoves map[string]string `json:"failed_moves,omitempty"`
+	// Port is the first fixed port on which the active copy listens, or 0. PortNode is the node on which the worker
+	// had a port before it moved, or "".
+	Port     uint64 `json:"port,omitempty"`
+	PortNode string `json:"port_node,omitempty"`
+}

@@ -1,0 +1,215 @@
+package fsm
+
+import "slices"
+
+// This file decides on which node a worker runs. Its home node is the one that its placement prefers most.
+// docs/design/placement.md gives the reasons for the rules.
+
+// maxEarlyCrashes is how many copies in a row may crash just after their start, until their node counts as unable to
+// start the program. The effects of commands depend on this value, so all nodes must have the same.
+const maxEarlyCrashes = 10
+
+// Home is what the state remembers of where a worker has run. It is used from rulesHome on.
+type Home struct {
+	// IsReturning means that a fail-back has begun. Returns counts the fail-backs.
+	IsReturning bool
+	Returns     RecentMoves
+	// FailedMoves are the preferred nodes that couldn't start the program. The slice is never changed in place.
+	FailedMoves []FailedMove
+	Port        Port
+	// ranWellOn is the id of the last node on which the program has worked, or "" if it has since failed there too.
+	// earlyCrashes counts the copies in a row that have crashed there just after their start.
+	ranWellOn    string
+	earlyCrashes uint64
+}
+
+// FailedMove says that a supervisor couldn't start a release that had just worked on another node.
+type FailedMove struct {
+	Node                NodeRef
+	Supervisor, Release uint64
+	Why                 string
+}
+
+func (f *FailedMove) isAt(cp *Copy) bool { return f.Node == cp.Node && f.Supervisor == cp.Supervisor }
+
+func (h *Home) forgetFailedMoves(match func(FailedMove) bool) {
+	h.FailedMoves = slices.DeleteFunc(slices.Clone(h.FailedMoves), match)
+}
+
+// WorkerPin returns the id of the node that `botnode takeover` has pinned a bot's worker to, or "". The worker has no
+// pin of its own, so that its pin ends whenever those of the shards do.
+func (s *State) WorkerPin(b *Bot) (id string) {
+	if b.PinRev == 0 || !s.hasRules(rulesHome) {
+		return ""
+	}
+	for _, sh := range b.shards {
+		if sh.PinWhy == WhyTakeover && !sh.Parked {
+			id = max(id, sh.Pin) // the result mustn't depend on the map's order
+		}
+	}
+	return id
+}
+
+func (x reconciler) followsHomeRules() bool { return x.isWorker() && x.s.hasRules(rulesHome) }
+
+// groupOfNode returns the rank of a node by the operator's orders. Lower groups are preferred.
+func (x reconciler) groupOfNode(id string) int {
+	if x.isWorker() && id == x.pin {
+		return -1
+	}
+	return x.placement.Group(id)
+}
+
+// group is groupOfNode for a copy, except that a node to which a move has failed comes after all others.
+func (x reconciler) group(cp *Copy) int {
+	if x.isWorker() && slices.ContainsFunc(x.b.Home.FailedMoves, func(f FailedMove) bool { return f.isAt(cp) }) {
+		return len(x.placement.Prefer) + 1
+	}
+	return x.groupOfNode(cp.Node.ID)
+}
+
+// betterPlaced returns the offered or starting copy of the lowest group, if that is lower than the group of current.
+func (x reconciler) betterPlaced(current *Copy) (best *Copy) {
+	if x.bringsFiles(current) { // the next copy would start at the same node
+		return nil
+	}
+	bestGroup := x.group(current)
+	for i := range x.Copies {
+		cp := &x.Copies[i]
+		maySucceed := cp.State < CopyActive && !cp.Standby && !cp.IsPaused && !x.hasFailedToStart(cp)
+		if maySucceed && x.group(cp) < bestGroup && x.mayStart(cp) {
+			best = cp
+			bestGroup = x.group(cp)
+		}
+	}
+	return best
+}
+
+// isOrderedTo reports whether an operator has asked for the node of the copy next since current was started.
+func (x reconciler) isOrderedTo(current, next *Copy) bool {
+	return next.Node.ID == x.pin || current.Placement != x.b.Config.Placement
+}
+
+// movesNow reports whether a copy is to be replaced now by one on a preferred node.
+func (x reconciler) movesNow(current *Copy) bool {
+	next := x.betterPlaced(current)
+	if next == nil {
+		return false
+	}
+	isQuiet := !slices.ContainsFunc(x.b.consumersThatMoveTogether(), (*Consumer).WaitsForQuiet)
+	return x.isOrderedTo(current, next) || (x.b.Home.IsReturning && isQuiet)
+}
+
+// consumersThatMoveTogether returns the main consumer and, if replicated files bind them to one node, the parts. Other
+// parts move one at a time: see rebalance.
+func (w *Worker) consumersThatMoveTogether() []*Consumer {
+	if w.HasReplicatedPaths() {
+		return w.ofWorker
+	}
+	return w.ofWorker[:1]
+}
+
+// partsMoveWithFiles reports whether all parts have to end, so that their files can move. x is the main consumer.
+func (x reconciler) partsMoveWithFiles() bool {
+	return x.followsHomeRules() && slices.ContainsFunc(x.b.consumersThatMoveTogether(), func(c *Consumer) bool {
+		part := x
+		part.Consumer = c
+		return c.IsSupervised() && nil != c.find(func(cp *Copy) bool {
+			return cp.State >= CopyActive && part.movesNow(cp)
+		})
+	})
+}
+
+// mayFailBack reports whether a part may move to a preferred node without an operator's order.
+func (x reconciler) mayFailBack() bool {
+	if x.followsHomeRules() {
+		return x.b.Home.IsReturning
+	}
+	return x.b.Config.Failback
+}
+
+// returnTarget returns the node to which a fail-back would move the worker or one of its parts, or no node.
+func (x reconciler) returnTarget() NodeRef {
+	if !x.b.Config.Failback || x.b.Releases.Next != 0 { // a deploy is about to restart the worker anyway
+		return NodeRef{}
+	}
+	for _, x.Consumer = range x.b.ofWorker {
+		for i := range x.Copies {
+			cp := &x.Copies[i]
+			if cp.State < CopyActive || isChild(cp) {
+				continue
+			}
+			if next := x.betterPlaced(cp); next != nil {
+				return next.Node
+			}
+		}
+	}
+	return NodeRef{}
+}
+
+// endNeedlessReturn ends a fail-back that is done, or has lost its target.
+func (x reconciler) endNeedlessReturn() {
+	if x.b.Home.IsReturning && x.returnTarget().None() {
+		x.b.Home.IsReturning = false
+	}
+}
+
+// ReturnTarget returns the node to which a ReturnWorker would move a bot's worker now, or no node.
+func (s *State) ReturnTarget(b *Bot) NodeRef {
+	main := b.mainConsumer()
+	if main == nil || !b.Config.Failback || b.Home.IsReturning || !s.hasRules(rulesHome) {
+		return NodeRef{}
+	}
+	x := newReconciler(s, b, main)
+	isBeingReplaced := func(c *Consumer) bool { return c.find(hasBeenStarted) != nil && !x.isSettled(c) }
+	if slices.ContainsFunc(b.ofWorker, isBeingReplaced) {
+		return NodeRef{}
+	}
+	return x.returnTarget()
+}
+
+// ReturnWorker begins a worker's fail-back, which then waits for a quiet moment. The leader proposes it, since the
+// state has no clock to tell for how long the node has been back.
+//
+// Guard: State.ReturnTarget returns the node of Returns.
+type ReturnWorker struct {
+	Bot     string
+	Returns RecentMoves
+}
+
+// Kind implements Command.
+func (*ReturnWorker) Kind() Kind { return KindReturnWorker }
+
+func (c *ReturnWorker) encode(w *writer) {
+	w.string(c.Bot)
+	c.Returns.encode(w)
+}
+
+func (c *ReturnWorker) decode(r *reader) {
+	c.Bot = r.string()
+	c.Returns.decode(r)
+}
+
+func (c *ReturnWorker) apply(s *State) Result {
+	return s.changeWorker(c.Bot, func(b *Bot) Result {
+		if to := s.ReturnTarget(b); to.None() || to != c.Returns.To {
+			return Result{Code: Old}
+		}
+		b.Home.IsReturning = true
+		b.Home.Returns = c.Returns
+		for _, consumer := range b.consumersThatMoveTogether() {
+			if consumer.find(isChild) == nil { // a child's parent waits for it
+				consumer.beginQuietWait(DefaultWait)
+			}
+		}
+		return Result{}
+	})
+}
+
+// retryFailedMoves gives each node another try, because an operator has asked for it.
+func (w *Worker) retryFailedMoves() {
+	w.Home.FailedMoves = nil
+	if main := w.mainConsumer(); main != nil {
+		main.failedStarts = nil
+	}
+}

@@ -1,0 +1,93 @@
+package status
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
+)
+
+// describeHome says where a worker should run. active is its active copy, or the zero value.
+func describeHome(s *fsm.State, b *fsm.Bot, active *fsm.Copy) api.WorkerHome {
+	home := api.WorkerHome{
+		Failback:    b.Config.Failback && s.Allows(fsm.KindReturnWorker),
+		IsReturning: b.Home.IsReturning,
+		Pin:         s.WorkerPin(b),
+	}
+	if placement, _ := fsm.ParsePlacement(b.Config.Placement); len(placement.Prefer) > 0 {
+		home.Nodes = placement.Prefer[0]
+	}
+	for _, failed := range b.Home.FailedMoves {
+		if home.FailedMoves == nil {
+			home.FailedMoves = make(map[string]string)
+		}
+		home.FailedMoves[failed.Node.ID] = failed.Why
+	}
+	if port := b.Home.Port; port.Copy == active.ID {
+		home.Port = port.Number
+		if port.Node != active.Node.ID {
+			home.PortNode = port.Node
+		}
+	}
+	return home
+}
+
+// workerHome reports a worker that is away from its home node, or has left the node on which it had a port.
+func (f *finder) workerHome(w *api.Worker) {
+	isUnknown := func(id string) bool {
+		return !slices.ContainsFunc(f.Status.Nodes, func(n api.Node) bool { return n.ID == id })
+	}
+	homes := slices.DeleteFunc(slices.Clone(w.Home.Nodes), isUnknown)
+	switch {
+	case w.Node == "" || slices.Contains(homes, w.Node):
+	case len(homes) > 0:
+		f.workerAway(w, homes)
+	case !isUnknown(w.Home.PortNode):
+		f.add("worker_port_moved",
+			fmt.Sprintf("give the bot a home node: `botnode config set placement=prefer:%s failback=true` "+
+				"moves it back, and prefer:%s keeps it where it is", w.Home.PortNode, w.Node),
+			"bot %s has left node %s: its port %d is now open on node %s instead",
+			w.Bot, w.Home.PortNode, w.Home.Port, w.Node)
+	}
+}
+
+func (f *finder) workerAway(w *api.Worker, homes []string) {
+	home := strings.Join(homes, " or ")
+	message := fmt.Sprintf("bot %s runs on node %s, away from its home node %s", w.Bot, w.Node, home)
+	if w.Home.Port != 0 {
+		message += fmt.Sprintf("; its port %d is open only on %s", w.Home.Port, w.Node)
+	}
+	if w.Home.Pin == w.Node {
+		f.note("worker_away", "`botnode takeover` has pinned it there; `botnode takeover --release` ends that",
+			"%s", message)
+		return
+	}
+	for _, id := range homes {
+		if why, hasFailed := w.Home.FailedMoves[id]; hasFailed {
+			f.add("worker_home_failed", hintWorkerOutput+"; fix the cause on "+id+", then run `botnode restart`",
+				"%s; it has failed to start on %s", message, why)
+			return
+		}
+	}
+	f.add("worker_away", returnHint(w, homes), "%s", message)
+}
+
+// returnHint says when a worker returns to one of its home nodes.
+func returnHint(w *api.Worker, homes []string) string {
+	atHome := slices.IndexFunc(w.Copies, func(c api.WorkerCopy) bool { return slices.Contains(homes, c.Node) })
+	switch {
+	case w.Home.IsReturning:
+		return "it returns at the next quiet moment; `botnode restart --now` ends the wait"
+	case atHome >= 0 && w.Copies[atHome].Obstacle != "":
+		return "it can't start on " + w.Copies[atHome].Node + " for now: " + w.Copies[atHome].ObstacleWhy
+	case !w.Home.Failback:
+		return "while that node is up, `botnode restart` moves the bot back; with the setting failback " +
+			"it returns by itself"
+	case atHome < 0:
+		return "it returns by itself when that node is up, and has the bot's command"
+	}
+	return "it returns by itself after failback_after, or later if it has had to leave again and again; " +
+		"`botnode restart` moves it back now"
+}

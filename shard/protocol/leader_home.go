@@ -1,0 +1,49 @@
+package protocol
+
+import (
+	"time"
+
+	"github.com/botnode/botnode/fsm"
+)
+
+// candidate is a node to which something should move, provided that this stays so for a while.
+type candidate struct {
+	node  fsm.NodeRef
+	since Time
+	// after is the record of the earlier moves at the time since. inARow is how many of them prolong the wait.
+	after  fsm.RecentMoves
+	inARow uint64
+}
+
+// watch returns c if it still stands for node, and otherwise a candidate whose wait begins now. The earlier moves come
+// from the state, because the leader that saw them may be the very node that keeps failing.
+func (l *Leader) watch(c candidate, now Time, node fsm.NodeRef, earlier fsm.RecentMoves) candidate {
+	if c.node == node && c.after == earlier {
+		return c
+	}
+	c = candidate{node: node, since: now, after: earlier}
+	if earlier.To.ID == node.ID && l.Wall-earlier.At < flapResetAfter.Milliseconds() {
+		c.inARow = earlier.InARow
+	}
+	return c
+}
+
+// moves returns the record of the moves that includes the one to the candidate.
+func (c *candidate) moves(wall int64) fsm.RecentMoves {
+	return fsm.RecentMoves{To: c.node, At: wall, InARow: c.inARow + 1}
+}
+
+// planReturn begins a worker's fail-back once a preferred node has been able to start it for long enough.
+func (l *Leader) planReturn(now Time, s *fsm.State, b *fsm.Bot, live map[string]liveNode) {
+	to := s.ReturnTarget(b)
+	if !isLive(live, to) || !live[to.ID].target {
+		delete(l.returns, b.Name)
+		return
+	}
+	home := l.watch(l.returns[b.Name], now, to, b.Home.Returns)
+	l.returns[b.Name] = home
+	shortestWait := time.Duration(max(b.Config.FailbackAfterMS, 0)) * time.Millisecond
+	if now >= home.since+shortestWait<<min(home.inARow, maxFailbackDoublings) {
+		l.propose(now, s, "return "+b.Name, &fsm.ReturnWorker{Bot: b.Name, Returns: home.moves(l.Wall)})
+	}
+}
