@@ -360,7 +360,7 @@ func (a configCommands) diff(now api.BotConfig, change func(*fsm.Config) error) 
 // warnOfHome tells a user who spreads a bot that its home, which `botnode setup` may have set, prevents that.
 func (a configCommands) warnOfHome(placement string) {
 	if p, _ := fsm.ParsePlacement(placement); len(p.Names()) == 1 {
-		a.warnf("all parts run on the bot's home, %s, until `botnode config set placement=spread`", p.Names()[0])
+		a.warnf("all parts run on the bot's home, %s, until `botnode config set placement=spread`\n", p.Names()[0])
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/hosts/tunnel"
 	"github.com/botnode/botnode/internal/operator/errs"
@@ -27,6 +28,7 @@ const (
 // cluster is what a cluster with a leader says about itself.
 type cluster struct {
 	status      api.Status
+	config      fsm.Config
 	hasBotToken bool
 	// hasReleases says that somebody has deployed, and served that the bot has run with a release.
 	hasReleases, served bool
@@ -34,6 +36,8 @@ type cluster struct {
 	command []string
 	// knowsProject says that the cluster has issued the project's tokens, and hasn't revoked them.
 	knowsProject bool
+	// localNames are the variables of its .env with a local address. Only a run that changes the hosts reads them.
+	localNames []string
 }
 
 // node returns a member by its id.
@@ -78,9 +82,13 @@ func (r *run) lookAtCluster(ctx context.Context, f *facts) {
 	r.tunnelTo(running[0]).AwaitLogin(ctx)
 	f.clusterErr = try(ctx, leaderWait, func(ctx context.Context) (err error) {
 		for _, m := range running {
-			if f.cluster, err = r.readCluster(ctx, r.client(m)); err == nil {
-				return nil
+			if f.cluster, err = r.readCluster(ctx, r.client(m)); err != nil {
+				continue
 			}
+			if f.getsOtherHosts() {
+				f.cluster.localNames = readLocalNames(ctx, r.client(m))
+			}
+			return nil
 		}
 		return err
 	})
@@ -99,7 +107,8 @@ func (r *run) readCluster(ctx context.Context, client *api.Client) (*cluster, er
 	releases, releasesErr := client.Releases().Progress(ctx, 0)
 	token, tokenErr := client.BotToken(ctx)
 	tokens, tokensErr := client.AdminTokens(ctx)
-	if err := cmp.Or(releasesErr, tokenErr, tokensErr); err != nil {
+	config, configErr := readConfig(ctx, client)
+	if err := cmp.Or(releasesErr, tokenErr, tokensErr, configErr); err != nil {
 		return nil, err
 	}
 	issued := func(text string) bool {
@@ -107,7 +116,7 @@ func (r *run) readCluster(ctx context.Context, client *api.Client) (*cluster, er
 		return ok && slices.ContainsFunc(tokens, func(t api.Token) bool { return t.Name == own.Name })
 	}
 	return &cluster{
-		status: st, hasBotToken: token.Sealed, command: currentCommand(&releases),
+		status: st, config: config, hasBotToken: token.Sealed, command: currentCommand(&releases),
 		hasReleases:  len(releases.Releases) > 0,
 		served:       slices.ContainsFunc(releases.Releases, hasServed),
 		knowsProject: issued(r.secrets.AdminToken) && issued(r.secrets.DeployToken),

@@ -92,6 +92,12 @@ func (f *facts) bringsData() bool {
 	return !lacksLeader && !restores && !f.hasServed() && f.bot.err == nil
 }
 
+// choosesAnew reports whether --from names a copy of the bot's data that the cluster hasn't got yet.
+func (f *facts) choosesAnew() bool {
+	from := f.request.from()
+	return from != "" && (from != f.known.From || f.known.FromPending)
+}
+
 // notBots returns the entries that the owner has said aren't the bot. An empty --not-bot drops the earlier ones.
 func (f *facts) notBots() []string {
 	all := slices.Concat(f.known.NotBots, f.request.NotBots)

@@ -38,8 +38,8 @@ type botFolder struct {
 	named []string
 	// dataCopy is that of --from, or else this folder's.
 	dataCopy
-	serverToken string   // the bot's token on the old server
-	dotEnvNames []string // the variables in the .env that goes live
+	serverToken string       // the bot's token on the old server
+	envFile     envfile.File // the .env that goes live
 	former      former
 }
 
@@ -74,8 +74,7 @@ func readBotFolder(ctx context.Context, o *Options) (b *botFolder, err error) {
 		}
 	}
 	if o.From == nil {
-		file, _ := envfile.Read(filepath.Join(o.Dir, dotEnv)) // the step that sends it reports an error
-		b.dotEnvNames = file.Names()
+		b.envFile, _ = envfile.Read(filepath.Join(o.Dir, dotEnv)) // the step that sends it reports an error
 		return b, nil
 	}
 	return b, b.findServerToken(ctx)
@@ -162,7 +161,7 @@ func (b *botFolder) findServerToken(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	b.dotEnvNames = envfile.Parse(textOf(set, dotEnv)).Names()
+	b.envFile = envfile.Parse(textOf(set, dotEnv))
 	tokens := map[string]bool{}
 	for f := range set.All() {
 		for _, word := range tokenCandidate.FindAllString(withoutComments(textOf(set, f.Path)), -1) {

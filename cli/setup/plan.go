@@ -28,6 +28,7 @@ const (
 	remember      action = "remember" // makes the project's tokens, and writes its files
 	bringData     action = "data"     // brings in the bot's data and secrets
 	carryOver     action = "pm2"      // sets the variables and the keys that the bot had from pm2
+	setHome       action = "home"     // has the bot prefer a node; it comes earlier if the former home leaves
 	deployCode    action = "deploy"   // deploys for the first time
 	deployCommand action = "command"  // deploys again, to change the bot's command
 	saveBackup    action = "backup"   // saves a backup on this computer
@@ -47,16 +48,25 @@ type step struct {
 	binary *binarySource
 	// files is the host whose files a restore takes, or nil for those of the backup.
 	files *hostRemains
+	// setsFailback says that the step which sets the home also turns failback on.
+	setsFailback bool
 }
 
 // problem is something that keeps a plan from being carried out.
 type problem struct{ what, cure string }
+
+// warning is something that may break the bot, and that only the user can judge.
+type warning struct {
+	what    string
+	choices []string
+}
 
 // plan is what a run does. It is carried out only if it has no problems.
 type plan struct {
 	seen     []string // the copies of the bot's data
 	steps    []step
 	notes    []string
+	warnings []warning
 	problems []problem
 	// partial says that the steps only start nodes, and that the rest can be planned when those answer.
 	partial bool
@@ -101,6 +111,7 @@ func makePlan(f *facts) *plan {
 	p.checkFirstCluster()
 	p.planNodes()
 	p.planBot()
+	p.warnOfLocalAddresses()
 	p.checkRemains()
 	p.checkOldBots()
 	p.steps = slices.Concat(p.binarySteps(), p.steps)

@@ -165,7 +165,7 @@ func describe(p *plan) string {
 }
 
 func TestPlan(t *testing.T) {
-	const firstStart = "token remember data deploy backup verify"
+	const firstStart = "token remember data home:a deploy backup verify"
 	rivals := []rival{{pid: "7", folder: "/srv/bot", underPM2: true}}
 	for _, tt := range []struct {
 		name, members, wanted string

@@ -22,6 +22,7 @@ func (p *planner) planBot() {
 	restores := p.request.Restore && p.isEmpty()
 	if restores {
 		p.planRestore()
+		p.planHome()
 	} else if p.request.Restore {
 		p.note("nothing is restored, since the cluster has its data; `botnode backup restore FILE` replaces that")
 	}
@@ -92,8 +93,7 @@ func (p *planner) planFirstDeploy() {
 	if len(b.secretFiles) > 0 {
 		parts = append(parts, "send "+strings.Join(b.secretFiles, ", ")+" as secrets")
 	}
-	from := p.request.from()
-	if p.cluster != nil && from != "" && (from != p.known.From || p.known.FromPending) {
+	if p.cluster != nil && p.choosesAnew() {
 		parts = append(parts, "drop all files that the cluster has got before, and what it has got from pm2")
 	}
 	if p.checkChoice() {
@@ -101,6 +101,7 @@ func (p *planner) planFirstDeploy() {
 			p.add(step{action: bringData}, "from %s: %s", b.source, strings.Join(parts, "; "))
 		}
 		p.planFormer()
+		p.planHome()
 	}
 	if p.request.Files == nil && len(b.data) == 0 {
 		p.note("no file looks like the bot's data; if it has any, name each path with --files PATH")

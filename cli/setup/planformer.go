@@ -114,7 +114,7 @@ func (p *planner) planApp(f *former) {
 		_, isSet := app.Env[name]
 		return !isSet
 	}
-	if both := slices.DeleteFunc(slices.Clone(p.bot.dotEnvNames), isNoVariable); len(both) > 0 {
+	if both := slices.DeleteFunc(p.bot.envFile.Names(), isNoVariable); len(both) > 0 {
 		p.note(".env has %s too. As under pm2, a variable goes over .env, until `botnode env unset NAME`",
 			strings.Join(both, ", "))
 	}

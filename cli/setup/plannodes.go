@@ -45,6 +45,9 @@ func (p *planner) planNodes() {
 		p.add(step{action: join, on: m}, "join %s to the cluster, at %s", m.host, m.clusterAddr())
 	}
 	p.via = p.wanted()[0]
+	if p.hasServed() {
+		p.planHome() // before the former home leaves, so that the bot moves only once
+	}
 	p.planDepartures(leaving)
 	p.planRestarts(restarting)
 	if len(p.wanted()) < 3 {
@@ -188,7 +191,7 @@ func (p *planner) planDepartures(leaving []*machine) {
 }
 
 // planRestarts restarts the running members whose files or binary change. The one that runs the bot comes last, so that
-// the bot moves only once.
+// the bot is driven from a node only once.
 func (p *planner) planRestarts(members []*machine) {
 	if i := slices.IndexFunc(members, p.runsWorker); i >= 0 {
 		members = slices.Concat(members[:i], members[i+1:], members[i:i+1])

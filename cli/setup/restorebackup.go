@@ -43,8 +43,9 @@ type backup struct {
 	where string
 	bytes int64
 	// files and release are those of the worker. release is nil if nothing was deployed.
-	files   fsm.Files
-	release *fsm.Release
+	files     fsm.Files
+	release   *fsm.Release
+	placement string
 	// rolledBackBy is the time of a newer backup in which release is rolled back, or zero.
 	rolledBackBy time.Time
 
@@ -293,20 +294,23 @@ func (b *backup) readState() error {
 		return err
 	}
 	b.state = read.State
-	worker := workerOf(b.state)
-	b.files = worker.Files
-	if release, ok := RestoredRelease(&worker.Releases); ok {
+	bot := deployedBot(b.state)
+	b.placement = bot.Config.Placement
+	b.files = bot.Files
+	if release, ok := RestoredRelease(&bot.Releases); ok {
 		b.release = &release
 	}
 	return nil
 }
 
-// workerOf returns the worker of a state that has files or releases, or else an empty one.
-func workerOf(s *fsm.State) *fsm.Worker {
+func workerOf(s *fsm.State) *fsm.Worker { return &deployedBot(s).Worker }
+
+// deployedBot returns the bot of a state that has files or releases, or else an empty one.
+func deployedBot(s *fsm.State) *fsm.Bot {
 	for _, name := range s.BotNames() {
-		if w := &s.Bot(name).Worker; w.Files.Rev != 0 || w.Releases.Rev != 0 {
-			return w
+		if b := s.Bot(name); b.Files.Rev != 0 || b.Releases.Rev != 0 {
+			return b
 		}
 	}
-	return &fsm.Worker{}
+	return &fsm.Bot{}
 }

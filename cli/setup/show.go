@@ -32,6 +32,12 @@ func (r *run) printPlan(p *plan) {
 	for _, note := range p.notes {
 		r.printf("note: %s\n", note)
 	}
+	for _, each := range p.warnings {
+		r.printf("warning: %s. Your choices:\n", each.what)
+		for _, choice := range each.choices {
+			r.printf("  - %s\n", choice)
+		}
+	}
 	for _, each := range p.problems {
 		r.printf("problem: %s\n  cure: %s\n", each.what, each.cure)
 	}

@@ -14,6 +14,8 @@ import (
 type oldBot struct {
 	rivals   []rival
 	starters []starter
+	// machineID tells the machine that was searched, by whichever name ssh has reached it. It may be "".
+	machineID string
 }
 
 // rival is a process that seems to run the bot outside of the cluster.
@@ -49,6 +51,7 @@ type starter struct {
 
 // readOldBot reads the lines of scripts/rivals.sh and scripts/starters.sh.
 func readOldBot(output string) (old oldBot) {
+	old.machineID = strings.Join(valuesOf(output, "machine"), " ")
 	for line := range strings.Lines(output) {
 		line = strings.TrimSuffix(line, "\n")
 		if words := strings.SplitN(line, "\t", 5); len(words) == 5 && words[0] == "rival" {

@@ -39,7 +39,7 @@ func (r *run) take(ctx context.Context, s step) error {
 		dropNode: r.dropNode, join: r.join, leave: r.leave, retire: r.retire, restart: r.restart,
 		storeToken: r.storeToken, restore: r.restore, remember: r.remember,
 		bringData: r.bringData, deployCode: r.deploy, deployCommand: r.deployCommand,
-		saveBackup: r.saveBackup, verify: r.verify, carryOver: r.carryOver,
+		saveBackup: r.saveBackup, verify: r.verify, carryOver: r.carryOver, setHome: r.setHome,
 		stopBot: r.stopBot, export: r.export, turnOff: r.turnOff, uninstall: r.uninstall, forget: r.forget,
 	}
 	return actions[s.action](ctx, s)

@@ -218,6 +218,9 @@ func (r *run) deploy(ctx context.Context, s step) error {
 			return err
 		}
 	}
+	if err := r.awaitHome(ctx, s.via); err != nil {
+		return err
+	}
 	return r.deployWith(ctx, s, r.bot.build, "--secrets=false", "--now")
 }
 

@@ -3,7 +3,6 @@ package setup
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"maps"
 	"strings"
@@ -129,32 +128,5 @@ func (r *run) dropCarried(ctx context.Context, m *machine) error {
 	return configure(ctx, r.client(m), func(c *fsm.Config) {
 		c.WorkerMaxMemory = 0
 		c.WorkerRestartAt = ""
-	})
-}
-
-// configure changes the keys that restart the bot, and sends nothing if they stay the same.
-func configure(ctx context.Context, client *api.Client, change func(*fsm.Config)) error {
-	return try(ctx, startWait, func(ctx context.Context) error {
-		now, err := client.Config(ctx)
-		if err != nil {
-			return err
-		}
-		var c fsm.Config
-		var keys map[string]json.RawMessage // fsm.Config lacks the keys of a newer node
-		if err := errors.Join(json.Unmarshal(now.Config, &c), json.Unmarshal(now.Config, &keys)); err != nil {
-			return err
-		}
-		before := c
-		change(&c)
-		if c.WorkerMaxMemory == before.WorkerMaxMemory && c.WorkerRestartAt == before.WorkerRestartAt {
-			return nil
-		}
-		keys[link.KeyMaxMemory], _ = json.Marshal(c.WorkerMaxMemory) // a number and a text can't fail
-		keys[link.KeyRestartAt], _ = json.Marshal(c.WorkerRestartAt)
-		next, err := json.Marshal(keys)
-		if err == nil {
-			_, err = client.Configure(ctx, now.Revision, next)
-		}
-		return err
 	})
 }

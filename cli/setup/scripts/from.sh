@@ -3,4 +3,5 @@ cd -- "$1" || exit 1
 old_folder=$(pwd -P)
 rivals ""
 starters
+machine_id
 exit 0

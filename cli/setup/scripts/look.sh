@@ -66,4 +66,5 @@ if [ -x "$binary" ]; then
 fi
 rivals ""
 starters
+machine_id
 exit 0

@@ -94,3 +94,8 @@ has_settings() {
 has_mark() {
 	[ -n "$mark" ] && printf '%s\n' "$mark" | grep -ahsF -D skip -f - -- "$@" | grep -qavE '^[[:space:]]*([#;*]|/[/*])'
 }
+
+# machine_id tells this machine from all others. Clones share /etc/machine-id, and containers share the boot's id.
+machine_id() {
+	echo "machine $(uname -n) $(cat /proc/sys/kernel/random/boot_id 2>/dev/null)"
+}
