@@ -143,9 +143,18 @@ func (h *Host) ServeAddon(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	defer h.wg.Done()
+	c.serveAddon(p, c.askForNotes(p, hello))
+}
+
+// serveAddon passes an add-on's messages to the protocol, and then the end of its link. begun may be nil.
+func (c *Copy) serveAddon(p *peer, begun *link.BegunFile) {
+	h := c.host
 	hasLastWords := false
 	err := p.serve(0, func(m link.Message) {
-		if m.Op == link.OpBegan { // there is one for each event, so it causes a step only if the protocol asks
+		if m.Op == link.OpNoting && begun != nil {
+			begun.Unlink()
+		}
+		if m.Op == link.OpBegan { // there may be one for each event, so it causes a step only if the protocol asks
 			h.locked(func() { c.worker.Handle(p, m) })
 			return
 		}
@@ -171,6 +180,7 @@ func (h *Host) ServeAddon(w http.ResponseWriter, r *http.Request) {
 	})
 	// The kernel resets the connection of a process that ends with unread data, and delivers all before that.
 	wasReadToItsEnd := errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)
+	hasAllNotes := c.takeLastNotes(begun)
 	var why string
 	if wasReadToItsEnd && !hasLastWords {
 		why = c.askWhyChildEnded()
@@ -179,7 +189,7 @@ func (h *Host) ServeAddon(w http.ResponseWriter, r *http.Request) {
 		if why != "" {
 			c.worker.Handle(p, link.Message{Op: link.OpEnded, Why: why})
 		}
-		if wasReadToItsEnd {
+		if wasReadToItsEnd && hasAllNotes {
 			c.worker.NoteEndOfLink(p)
 		}
 		c.worker.DropLink(p)

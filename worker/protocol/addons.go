@@ -41,6 +41,8 @@ type addonLink struct {
 	awaitsLeft bool
 	// loggedOut means that the process has closed its Discord client on purpose.
 	loggedOut bool
+	// notesBegins means that the add-on tells of each event that begins, unasked but not at once: see link.OpNote.
+	notesBegins bool
 	// wasReadToItsEnd means that the process has closed the link, and that all its messages have been handled.
 	wasReadToItsEnd bool
 	// paused means that the last order to the process was link.OpPause. unansweredPauses counts the orders to pause

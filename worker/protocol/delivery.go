@@ -214,13 +214,7 @@ func (d *delivery) begin(v *view, e *Event) bool {
 	d.beginPaced(e)
 	e.Again = again
 	e.suspect = suspect
-	// The add-on can confirm that the event's listeners have begun, but that costs a message. So the node asks for it
-	// only if, after a crash, it would have to know whether the event had run or was still waiting in the program.
-	needsConfirmation := earlier.Deaths > 0 || d.copy.runsEventsOnce()
-	e.rerun.askedToConfirm = needsConfirmation && d.addons.knowBeginsAndLogouts
-	if e.rerun.askedToConfirm {
-		e.stream.order(orders{Confirm: []uint64{e.Pos}})
-	}
+	d.askToConfirm(e, earlier.Deaths)
 	d.markRunning(v, e)
 	d.copy.interactions.begin(v, e)
 	return true

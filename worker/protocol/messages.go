@@ -63,6 +63,8 @@ func (c *WorkerCopy) Handle(conn Conn, m link.Message) {
 		c.handleDone(m)
 	case link.OpBegan, link.OpFinal:
 		c.delivery.handleRunReport(m)
+	case link.OpNoting:
+		c.addons.link(conn).notesBegins = true
 	case link.OpKeyed:
 		c.addons.programUsesKeys = true
 	case link.OpError:
@@ -105,6 +107,7 @@ func (c *WorkerCopy) handleReady(from *addonLink, m link.Message) {
 }
 
 func (c *WorkerCopy) handleDone(m link.Message) {
+	c.NoteBegun(m.Began)
 	c.reports.counters.Thrown += m.Failed
 	c.reports.counters.Late += m.Late
 	c.reports.counters.TimedOut += m.TimedOut

@@ -71,6 +71,7 @@ type program struct {
 	resetAt     Time
 	got         map[string]int // counts the events of each type
 	muted       int            // counts the events that only update the cache
+	confirms    int            // counts the events whose beginning was to be reported at once
 	paced       map[uint64]bool
 	mostAtOnce  int      // of the events that have run together
 	ends        []runEnd // the earliest first
@@ -137,6 +138,7 @@ func (p *program) read() {
 		case it.Type == eventOrders:
 			var o orders
 			_ = json.Unmarshal(it.Raw, &o) // if it fails, no event gets idle
+			p.confirms += len(o.Confirm)
 			for _, pos := range o.Pace {
 				p.paced[pos] = true
 			}

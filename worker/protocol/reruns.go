@@ -35,7 +35,7 @@ const (
 // rerun is what decides whether an unfinished event runs again in the next copy.
 type rerun struct {
 	stage runStage
-	// askedToConfirm means that the add-on was asked to report when the event begins.
+	// askedToConfirm means that the add-on was asked to report when the event begins, at once or in its notes.
 	askedToConfirm bool
 	// waitsForUser means that the add-on has last said that a listener has begun to wait for a user.
 	waitsForUser bool
@@ -60,6 +60,47 @@ func (e *Event) hasBegun() bool {
 	return e.isRunning() && wasRead && !e.rerun.askedToConfirm
 }
 
+// WantsNotes reports whether the copy's add-ons should get link.OpNote, and whether that has to name a file. Under a
+// remote supervisor it needn't, since all events that were sent count as begun after a crash: see countDoubtfulAsBegun.
+func (c *WorkerCopy) WantsNotes() (wantsNotes, needsFile bool) {
+	return c.runsEventsOnce(), !c.supervisor.isRemote()
+}
+
+// askToConfirm has the add-on tell when an event begins, if after a crash the node would have to know whether the event
+// had run or was still waiting in the program. deaths counts the crashes in which the event was running.
+func (d *delivery) askToConfirm(e *Event, deaths uint32) {
+	needsConfirmation := deaths > 0 || d.copy.runsEventsOnce()
+	e.rerun.askedToConfirm = needsConfirmation && d.addons.knowBeginsAndLogouts
+	if !e.rerun.askedToConfirm {
+		return
+	}
+	// The next events of a backlog wait for this beginning. Without an allowance, a report to the cluster does.
+	isAwaited := e.Again || deaths > 0 || d.pace.isCatchingUp() || !d.rerunPolicy().hasAllowance
+	isNoted := e.stream.link != nil && e.stream.link.notesBegins
+	if isAwaited || !isNoted {
+		e.stream.order(orders{Confirm: []uint64{e.Pos}})
+	}
+}
+
+// NoteBegun takes the positions that an add-on has noted. Their events may be finished by now.
+func (c *WorkerCopy) NoteBegun(positions []uint64) {
+	for _, pos := range positions {
+		if e := c.events.runningAt(pos); e != nil && !e.refused && e.rerun.stage == runUnreported {
+			c.delivery.noteBegun(e)
+		}
+	}
+}
+
+func (d *delivery) noteBegun(e *Event) {
+	e.rerun.raise(runBegun)
+	if d.rerunPolicy().isLastRun(e) {
+		d.reports.progressIsAwaited = true
+		d.host.emit(StepSoon{})
+	} else if e.Pos == d.allowance.awaitedBeginning || d.pace.isOverloaded() {
+		d.host.emit(StepSoon{})
+	}
+}
+
 // handleRunReport takes a link.OpBegan, link.OpFinal or link.OpError.
 func (d *delivery) handleRunReport(m link.Message) {
 	e := d.events.runningAt(m.Event)
@@ -69,13 +110,7 @@ func (d *delivery) handleRunReport(m link.Message) {
 		return
 	}
 	if m.Op == link.OpBegan {
-		e.rerun.raise(runBegun)
-		if d.rerunPolicy().isLastRun(e) {
-			d.reports.progressIsAwaited = true
-			d.host.emit(StepSoon{})
-		} else if e.Pos == d.allowance.awaitedBeginning || d.pace.isOverloaded() {
-			d.host.emit(StepSoon{})
-		}
+		d.noteBegun(e)
 		return
 	}
 	d.reports.progressChanged = true

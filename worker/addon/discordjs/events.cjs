@@ -8,6 +8,7 @@
 const { AsyncLocalStorage } = require('node:async_hooks');
 const { clearTimeout, setImmediate, setTimeout } = require('node:timers');
 const { inspect } = require('node:util');
+const { noteBegun, takeBegun } = require('./begun.cjs');
 const link = require('./link.cjs');
 const { reportOpen } = require('./open.cjs');
 const { reportUsed } = require('./used.cjs');
@@ -63,7 +64,7 @@ const unreported = new Set();
 /** @type {WeakSet<Error>} the errors that listeners have thrown, of which the node has been told */
 const thrown = new WeakSet();
 
-/** Sends the node the events that are finished, and the numbers of incidents. */
+/** Sends the node the events that are finished, the others that have begun, and the numbers of incidents. */
 function report() {
   const events = [];
   for (const event of candidates) {
@@ -72,7 +73,9 @@ function report() {
   // If this process only lingers for its open conversations, their number has to go first. Otherwise the node would end
   // a process whose last event has just begun to wait for a user.
   reportOpen();
-  if (events.length > 0 || counts.failed > 0 || counts.late > 0) link.send({ op: 'done', events, ...counts });
+  const began = takeBegun().filter((position) => unreported.has(position));
+  if (began.length > 0) link.send({ op: 'done', events, began, ...counts });
+  else if (events.length > 0 || counts.failed > 0 || counts.late > 0) link.send({ op: 'done', events, ...counts });
   candidates = [];
   counts = { failed: 0, late: 0, timed_out: 0 };
   scheduled = false;
@@ -136,7 +139,10 @@ class RunningEvent {
    * @param {number} [timeoutMs] how long the listeners may take
    */
   run(dispatch, timeoutMs) {
-    if (this.position) unreported.add(this.position);
+    if (this.position) {
+      unreported.add(this.position);
+      if (noteBegun(this.position)) scheduleReport();
+    }
     try {
       context.run(this, dispatch);
     } catch (error) {

@@ -40,7 +40,7 @@ let welcome;
 let ownKey = key;
 /** @type {Map<string, object>} the reports that wait for the link to open: the last hazard, and findings by kind */
 const unsent = new Map();
-/** Emits the node's orders (pause, resume, linger and stop), each under its name. */
+/** Emits the node's orders (note, pause, resume, linger and stop), each under its name. */
 const orders = new EventEmitter();
 
 /**
@@ -156,7 +156,7 @@ function serve(link, welcomed) {
       link.unref();
       release();
     } else {
-      orders.emit(message.op);
+      orders.emit(message.op, message);
     }
   });
   link.on('end', () => link.destroy());
@@ -179,7 +179,7 @@ function open(hello) {
       socket = upgraded.setNoDelay();
       // Only a process that names itself gets the orders of a deploy.
       const canPause = !hello.lacks && !process.versions.bun;
-      send({ op: 'hello', confirms: true, process: canPause ? PROCESS : undefined, ...hello });
+      send({ op: 'hello', confirms: true, notes: true, process: canPause ? PROCESS : undefined, ...hello });
       serve(socket, resolve);
     });
   });

@@ -102,6 +102,16 @@ class Tracker:
         """Lets an event run."""
         event.mode = RUN
         self._set_deadline(event)
+        if self._link.begun:
+            try:
+                self._link.begun.note(event.pos)
+            except OSError:
+                self._link.send("began", event=event.pos)
+
+    def report_if_running(self, event: Event) -> None:
+        """Has the next report come soon if it is to tell of an event's beginning, and not of its end."""
+        if self._link.begun and event.mode == RUN:
+            self._report_soon()
 
     def _set_deadline(self, event: Event) -> None:
         event.deadline = self.loop.time() + self._link.event_timeout
@@ -185,11 +195,14 @@ class Tracker:
             self.loop.call_later(REPORT_INTERVAL, self._report)
 
     def _report(self) -> None:
-        has_news = bool(self._finished or self._counts)
+        news: dict[str, Any] = {**self._counts}
+        if self._link.begun and not self.stopped and (began := self._link.begun.take().difference(self._finished)):
+            news["began"] = [*began]
+        has_news = bool(self._finished or news)
         if has_news and not self.stopped:
             if self._link.before_done:
                 self._link.before_done()
-            self._link.send("done", events=self._finished, **self._counts)
+            self._link.send("done", events=self._finished, **news)
         self._finished = []
         self._counts.clear()
         self._reported_at = self.loop.time()

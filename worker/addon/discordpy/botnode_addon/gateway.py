@@ -142,6 +142,7 @@ class Gateway:
         event.enter()
         _within(event, calls)
         event.exit()
+        self.tracker.report_if_running(event)
 
     def _obey(self, order: dict[str, Any]) -> None:
         """Carries out an order of the node. Its lists have the positions of events."""

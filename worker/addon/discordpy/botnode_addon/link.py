@@ -18,6 +18,7 @@ from typing import Any, Callable, NoReturn
 from urllib.parse import urlsplit
 
 from . import databases, reports
+from .begun import Begun
 
 # How long the link may take to open, in seconds.
 OPEN_TIMEOUT = 30.0
@@ -58,7 +59,7 @@ class Link:
         self.before_done: Callable[[], None] | None = None
         # Returns the fields of the first message that describe the process's client, such as its shards.
         self.describe_client: Callable[[], dict[str, Any]] = dict
-        self._hello = {"library": library, "lacks": lacks, "confirms": True}
+        self._hello = {"library": library, "lacks": lacks, "confirms": True, "notes": True}
         self._reset()
         os.register_at_fork(after_in_child=self._forked)
 
@@ -72,6 +73,7 @@ class Link:
         self.load_timeout = 0.0  # how long the program may take to load, in seconds; 0 if the node has named none
         self.keeps_output = False  # the node wants the lines that listeners print
         self.stopping = False  # the program has begun to stop, and may be saving its state
+        self.begun: Begun | None = None  # is set once the node has asked for notes
         self._socket: socket.socket | None = None
         self._lock = threading.Lock()  # held while the link is opened or written
         self._unsent: deque[bytes] = deque()
@@ -169,13 +171,23 @@ class Link:
                 raise ConnectionError(f"unexpected response from the node: {status or 'empty'}")
             time.sleep(RETRY_PAUSE)
 
+    def _begin_notes(self, path: str | None) -> None:
+        try:
+            self.begun = Begun(path)
+        except OSError:
+            return  # the node goes on asking for a message for each event
+        self.send("noting")
+
     def _read(self, lines: socket.SocketIO) -> None:
         """Handles the node's messages until the link ends, and then ends the process."""
         try:
             for line in lines:
-                op = json.loads(line).get("op")
+                message = json.loads(line)
+                op = message.get("op")
                 if op == "left":
                     self.on_left()
+                elif op == "note":
+                    self._begin_notes(message.get("path"))
                 elif op == "stop":  # no supervisor can signal a child alone
                     os.kill(os.getpid(), signal.SIGTERM)
                 elif op in ("pause", "resume", "linger") and self.on_order:
