@@ -1,8 +1,10 @@
 package proxy
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"strconv"
 	"time"
 
@@ -21,6 +23,7 @@ import (
 type copySession struct {
 	*session
 	stream *controller.Stream
+	tagged []byte // the buffer for the payloads of one batch of items
 }
 
 // catchesUp reports whether a client gets the events that it has missed while it wasn't running. That is so for a
@@ -108,6 +111,7 @@ func (s *copySession) send(c *conn) <-chan struct{} {
 				s.sendItem(c, it)
 			}
 		})
+		s.tagged = nil // it may have the size of a large guild
 	}
 	return wake
 }
@@ -133,10 +137,24 @@ func (s *copySession) sendItem(c *conn, it protocol.Item) {
 		}
 	}
 	if it.Tag != nil {
-		d = jsonscan.Merge(nil, d, append(append([]byte(`{"botnode":`), it.Tag...), '}'), nil)
+		s.tagged = appendTagged(s.tagged[:0], d, it.Tag)
+		d = s.tagged
 	}
 	s.lastS++
 	c.dispatch(it.Type, s.lastS, &body{d: d})
+}
+
+// appendTagged appends a payload with the further field "botnode". It doesn't scan a payload of the usual form: if that
+// had such a field already, the libraries would take the last one.
+func appendTagged(dst, d, tag []byte) []byte {
+	fields, isClosed := bytes.CutSuffix(d, []byte("}"))
+	if !isClosed || !bytes.HasPrefix(fields, []byte(`{"`)) {
+		return jsonscan.Merge(dst, d, fmt.Appendf(nil, `{"botnode":%s}`, tag), nil)
+	}
+	dst = append(dst, fields...)
+	dst = append(dst, `,"botnode":`...)
+	dst = append(dst, tag...)
+	return append(dst, '}')
 }
 
 // updatePresence queues the command that sets the presence. For a client that catches up, the command waits until the

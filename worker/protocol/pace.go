@@ -5,7 +5,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/events/jsonscan"
+	"github.com/botnode/botnode/internal/events/origin"
 )
 
 // Most bots read a value, await something, and save the value. That is safe while commands come as far apart as people
@@ -136,7 +136,7 @@ func (p *pace) noteIdle(positions []uint64) {
 // have the time in their ids. Any other event is taken to be as late as the last message or interaction of its burst.
 func (p *pace) sentAt(e *fsm.Entry) int64 {
 	if e.Type == discord.EventMessageCreate || e.Type == discord.EventInteractionCreate {
-		if id := discord.Snowflake(jsonscan.ID(jsonscan.Get(e.Raw, "id"))); id != 0 {
+		if id := origin.FirstID(e.Raw); id != 0 {
 			if p.lastRead == nil {
 				p.lastRead = map[fsm.ShardKey]readTime{}
 			}

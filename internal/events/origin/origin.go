@@ -52,7 +52,7 @@ var kinds = map[int64]Kind{2: Command, 3: Component, 4: Autocomplete, 5: Modal}
 func Of(event string, raw []byte) Origin {
 	switch event {
 	case discord.EventGuildCreate, discord.EventGuildUpdate, discord.EventGuildDelete:
-		return Origin{Guild: firstID(raw)}
+		return Origin{Guild: FirstID(raw)}
 	}
 	var f fields
 	_ = jsonscan.Fields(raw, f.take) // after a syntax error, the fields before it are used
@@ -128,15 +128,15 @@ func (f *fields) userID() discord.Snowflake {
 		return user
 	}
 	for _, object := range [...][]byte{f.author, f.person} {
-		if user := firstID(object); user != 0 {
+		if user := FirstID(object); user != 0 {
 			return user
 		}
 	}
-	return firstID(jsonscan.Get(f.member, "user"))
+	return FirstID(jsonscan.Get(f.member, "user"))
 }
 
-// firstID returns an object's id, and reads no further: a guild may have megabytes.
-func firstID(object []byte) (found discord.Snowflake) {
+// FirstID returns an object's id, and reads no further: a guild may have megabytes.
+func FirstID(object []byte) (found discord.Snowflake) {
 	_ = jsonscan.Fields(object, func(name, val []byte) bool {
 		if string(name) == "id" {
 			found = id(val)

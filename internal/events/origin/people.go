@@ -21,9 +21,9 @@ func Recipient(event string, raw []byte) discord.Snowflake {
 func Concerns(event string, raw []byte, user discord.Snowflake) bool {
 	switch event {
 	case discord.EventInviteCreate:
-		return firstID(jsonscan.Get(raw, "inviter")) == user || firstID(jsonscan.Get(raw, "target_user")) == user
+		return FirstID(jsonscan.Get(raw, "inviter")) == user || FirstID(jsonscan.Get(raw, "target_user")) == user
 	case discord.EventGuildAuditLogEntryCreate: // the options name the member of a permission overwrite
-		return id(jsonscan.Get(raw, "target_id")) == user || firstID(jsonscan.Get(raw, "options")) == user
+		return id(jsonscan.Get(raw, "target_id")) == user || FirstID(jsonscan.Get(raw, "options")) == user
 	}
 	return Recipient(event, raw) == user
 }
@@ -36,9 +36,9 @@ func ByBot(message []byte) bool {
 // ShowsContent reports whether a bot gets the content of a guild's message even without the intent MESSAGE_CONTENT.
 // That is so if the bot has written the message, or is mentioned in it (events/gateway.mdx, "Message Content Intent").
 func ShowsContent(message []byte, bot discord.Snowflake) (shown bool) {
-	shown = firstID(jsonscan.Get(message, "author")) == bot
+	shown = FirstID(jsonscan.Get(message, "author")) == bot
 	_ = jsonscan.Elements(jsonscan.Get(message, "mentions"), func(user []byte) bool {
-		shown = shown || firstID(user) == bot
+		shown = shown || FirstID(user) == bot
 		return !shown
 	})
 	return shown && bot != 0
