@@ -80,6 +80,9 @@ func (g *gen) command(s *State) Command {
 	case 11, 12:
 		return g.chore(b)
 	case 0:
+		if sh.AwaitsResume() && g.n("refused", 0, 1) == 1 {
+			return &ReturnShard{Bot: b.Name, Shard: sh.Key, Epoch: g.near(sh.Epoch), To: g.node()}
+		}
 		return &Grant{
 			Bot: b.Name, Shard: sh.Key, Epoch: g.near(sh.Epoch), To: g.node(),
 			Adopt: rapid.Bool().Draw(g.t, "adopt"), Why: Why(g.n("why", 0, 3)), From: sh.Owner,

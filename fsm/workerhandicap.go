@@ -68,3 +68,13 @@ func (w *Worker) forgetFailedTakeovers() {
 		w.workerNodes[id] = n
 	}
 }
+
+// ServingNodes returns the node of each active copy of the worker and its parts.
+func (cs *consumers) ServingNodes() (nodes []NodeRef) {
+	for _, c := range cs.ofWorker {
+		if active, ok := c.Active(); ok {
+			nodes = append(nodes, active.Node)
+		}
+	}
+	return nodes
+}

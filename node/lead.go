@@ -72,6 +72,7 @@ func (n *Node) lead(ctx context.Context, term uint64) {
 	}
 	n.wg.Go(func() { n.member.Leader().Run(ctx, term) })
 	n.wg.Go(func() { n.hashes.Run(ctx) })
+	n.wg.Go(func() { n.resignWithoutDiscord(ctx) })
 	n.wg.Go(func() { n.peers.FollowAddresses(ctx) })
 	for _, b := range n.o.Bots {
 		if b.Lead != nil {

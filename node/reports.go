@@ -50,6 +50,7 @@ func (n *Node) peerHandlers() map[string]peers.Handler {
 	all := n.member.PeerHandlers()
 	all[why.SearchKind] = n.stories.Answer
 	all[logs.SearchKind] = n.logs.Answer
+	all[tryDiscordKind] = n.answerTryDiscord
 	all[peers.StopKind] = n.peers.AnswerStop
 	maps.Copy(all, n.history.Handlers())
 	maps.Copy(all, n.catalog.Handlers())

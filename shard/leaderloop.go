@@ -367,6 +367,10 @@ func (l *leaderLoop) log(a protocol.LeaderPropose) {
 	case *fsm.ReturnWorker:
 		l.m.log.Info("the worker returns to its preferred node at the next quiet moment",
 			zap.String("bot", c.Bot), zap.Stringer("to", c.Returns.To))
+	case *fsm.ReturnShard:
+		l.m.log.Warn("discord refuses to resume the session on the shard's new node; the shard goes back",
+			zap.String("code", "move_refused"), zap.String("bot", c.Bot), zap.Uint32("shard", c.Shard.Index),
+			zap.Stringer("to", c.To))
 	case *fsm.Rewind:
 		l.m.log.Warn("a schedule's last run was recorded with a time in the future; resetting that time to now",
 			zap.String("code", "schedule_ahead"),

@@ -27,6 +27,7 @@ const (
 	msgAnnounce    = "announce" // leader to target: connect up to HELLO
 	msgInfo        = "info"     // leader to any node: read the bot's gateway information
 	msgStranded    = "stranded" // owner to leader: I don't reach Discord
+	msgRefused     = "refused"  // new owner to leader: Discord refuses my RESUMEs
 	msgTry         = "try"      // leader to a stranded owner: dial now, another node reaches Discord
 	msgReleased    = "released" // old owner to new owner: my connection is gone
 	msgSilent      = "silent"   // target to owner: since when has the shard been silent?
@@ -147,6 +148,11 @@ func (m *Manager) handleNotice(msg message) error {
 	case msgPrepared:
 		return m.lead.updateAndPlan(func(l *protocol.Leader) error {
 			l.Prepared(msg.Bot, msg.Shard, msg.Epoch)
+			return nil
+		})
+	case msgRefused:
+		return m.lead.updateAndPlan(func(l *protocol.Leader) error {
+			l.ResumeRefused(msg.Bot, msg.Shard, msg.Epoch)
 			return nil
 		})
 	case msgStranded:

@@ -357,6 +357,8 @@ func (ol *ownerLoop) perform(a protocol.Action) {
 				zap.String("code", "shard_stranded"), zap.Duration("after", ol.m.o.Timing.Unreached))
 		}
 		ol.send("", message{Kind: msgStranded, Epoch: a.Epoch})
+	case protocol.ResumeRefused:
+		ol.send("", message{Kind: msgRefused, Epoch: a.Epoch})
 	case protocol.Released:
 		ol.send(a.To.ID, message{Kind: msgReleased, Epoch: a.Epoch})
 	}

@@ -116,7 +116,7 @@ func (s *sink) Closed(c gateway.Closure) {
 			s.loop.recordFatal(c)
 		}
 	}
-	closed := protocol.Closed{Conn: s.conn, Verdict: c.Verdict}
+	closed := protocol.Closed{Conn: s.conn, Verdict: c.Verdict, Code: c.Code}
 	closed.Disallowed = c.Code == discord.CloseDisallowedIntents && !s.loop.m.o.RequireIntents
 	if closed.Disallowed {
 		closed.Denied = s.denied()

@@ -153,6 +153,8 @@ func switchFlags(f *flag.FlagSet, o *sim.Options) {
 		"deduplicate message nonces per channel instead of per author")
 	f.BoolVar(&o.DeletedNonceFree, "deleted-nonce-free", false, "allow reusing the nonce of a deleted message")
 	f.BoolVar(&o.ExpiredSilent, "expired-silent", false, "don't respond to a RESUME of an unknown session")
+	f.BoolVar(&o.ResumeNeedsSameAddress, "resume-needs-same-address", false,
+		"close a RESUME with 4000 unless it comes from the IP address that started the session")
 	f.BoolVar(&o.SameSessionID, "same-session-id", false, "give all sessions of a shard the same id")
 	f.BoolVar(&o.ThreadDeletes, "thread-deletes", false, "send THREAD_DELETE for the threads of a deleted channel")
 	f.BoolVar(&o.ThreadChannels, "thread-channels", false, "also send CHANNEL_UPDATE when a thread changes")

@@ -140,9 +140,11 @@ func (c *call) send(waited time.Duration) (*http.Response, error) {
 	res, err := c.t.transmitInTime(c.out)
 	if callerHasLeft := errors.Is(err, context.Canceled); err != nil && !callerHasLeft {
 		c.t.failures.note(c.route.Key, 0, sent)
+		c.t.contact.note(nil)
 	}
 	if err == nil {
 		c.t.failures.note(c.route.Key, res.StatusCode, sent)
+		c.t.contact.note(res)
 		c.t.used.Store(int64(time.Since(c.t.start)))
 		c.t.measure(c.out, res, time.Since(sent))
 	}

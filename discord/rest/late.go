@@ -316,8 +316,9 @@ type refusedError struct {
 func (e *refusedError) Error() string { return "rest: status " + strconv.Itoa(e.status) }
 
 // refusalOf returns the HTTP status and Discord's error code of a *refusedError, and zeros for any other error.
+// Cloudflare's refusal of this machine says nothing about the interaction, and so counts as another error.
 func refusalOf(err error) (status int, code int64) {
-	if e, ok := errors.AsType[*refusedError](err); ok {
+	if e, ok := errors.AsType[*refusedError](err); ok && !RefusedAtEdge(e.status, e.header) {
 		return e.status, gjson.GetBytes(e.body, "code").Int()
 	}
 	return 0, 0

@@ -28,6 +28,7 @@ type RoundTripper struct {
 	denials   denials       // routes that are paused because Discord keeps refusing them
 	bans      bans          // routes that Cloudflare refuses
 	failures  failures      // routes on which Discord keeps failing
+	contact   contactLog    // whether requests get through at all
 	delays    delays        // what the requests in progress wait for
 	start     time.Time
 	newest    atomic.Int64 // the Since of the newest request, in nanoseconds from start

@@ -39,6 +39,9 @@ type Fault struct {
 	Event string `json:"event,omitempty"`
 	// After makes a REST error come after the request has had its effect.
 	After bool `json:"after,omitempty"`
+	// Address is the IP address of "block". APIOnly leaves the gateway open to it.
+	Address string `json:"address,omitempty"`
+	APIOnly bool   `json:"api_only,omitempty"`
 }
 
 // ErrFault is returned by Inject for a fault it doesn't know.
@@ -58,6 +61,7 @@ type faults struct {
 	unready   bool
 	waiting   withheld
 	rest      []restFault
+	blocks    map[string]Fault // by address
 }
 
 type restFault struct {
@@ -78,6 +82,7 @@ type restFault struct {
 //	no_acks          (On) don't acknowledge heartbeats
 //	delay            write to gateways MS later
 //	outage           no gateway and no REST for MS; connections are cut
+//	block            (On) answer Address with a web page of Status, or without one drop its connections
 //	guild_outage     (On) the guild becomes unavailable, or is back
 //	no_ready         (On) delay the answers to IDENTIFYs until it is off; heartbeats still work
 //	refuse_identify  answer the next Count IDENTIFYs with op 9 false
@@ -98,6 +103,9 @@ func (s *Server) Inject(f Fault) error {
 	if s.gatewayFault(f) || s.faults.set(f) {
 		if f.Kind == "outage" {
 			s.eachConn(nil, func(c *conn) { c.cut() })
+		}
+		if f.Kind == "block" {
+			s.cutBlocked(f)
 		}
 		if !s.faults.deaf() {
 			s.eachConn(nil, (*conn).cutIfUnidentified)
@@ -236,7 +244,10 @@ func (f *faults) set(x Fault) bool {
 		f.greet = x.Count
 	case "rest_error", "rest_cut", "rest_hang", "rest_429":
 		f.rest = append(f.rest, restFault{x, x.Count})
+	case "block":
+		f.block(x)
 	case "clear":
+		f.blocks = nil
 		f.noAck = false
 		f.deafened = false
 		f.delay = 0

@@ -130,7 +130,7 @@ func (h *hub) open(c *conn, shard [2]int64, intents int64, threshold, guilds int
 		id: fmt.Sprintf("%016x%016x", h.salt, id*0x9e3779b97f4a7c15), shard: shard, intents: intents,
 		threshold: threshold, capacity: h.opts.replaySize(guilds), trim: h.opts.TrimOnHeartbeat,
 		holes: h.opts.SeqHoles, repeats: h.opts.SeqRepeats, rng: newRand(h.opts.Seed + int64(h.nextID)), conn: c,
-		pending: map[ID]bool{}, due: map[ID]time.Time{}, withheld: map[string]bool{},
+		pending: map[ID]bool{}, due: map[ID]time.Time{}, withheld: map[string]bool{}, address: ipOf(c.remote),
 	}
 	if h.opts.SessionLag > 0 {
 		s.lag = time.Duration(s.rng.Int64N(int64(h.opts.SessionLag)))

@@ -244,6 +244,10 @@ func (c *conn) tryResume(rec *Resume, token string) int {
 		return sayInvalid
 	}
 	rec.Shard = s.shard
+	if o.ResumeNeedsSameAddress && ipOf(c.remote) != s.address {
+		rec.Result = "other_address"
+		return 4000
+	}
 	if srv.faults.refuseResume() {
 		rec.Result = "refused"
 		srv.hub.end(s)

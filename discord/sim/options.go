@@ -175,6 +175,9 @@ type Switches struct {
 	ExpiredCode int
 	// ExpiredSilent doesn't answer a RESUME of an unknown session at all.
 	ExpiredSilent bool
+	// ResumeNeedsSameAddress closes a RESUME with 4000 unless it comes from the IP address that has begun the session.
+	// The session lives on.
+	ResumeNeedsSameAddress bool
 	// SameSessionID gives all sessions of a shard the same id. Sequence numbers still restart with
 	// each session.
 	SameSessionID bool

@@ -6,7 +6,6 @@ import (
 	"io"
 	"maps"
 	"math"
-	"net"
 	"net/http"
 	"net/url"
 	"strconv"
@@ -204,7 +203,7 @@ func (x *rest) arrived(c *call) (reply, bool) {
 	if s.faults.inOutage() {
 		return plainText(http.StatusServiceUnavailable, "upstream connect error"), true
 	}
-	ip, _, _ := net.SplitHostPort(c.r.RemoteAddr)
+	ip := ipOf(c.r.RemoteAddr)
 	segs := segments(c.r.URL)
 	if segs == nil {
 		return c.logged("other", apiError(http.StatusBadRequest, 50041, "Invalid API version")), true

@@ -175,6 +175,9 @@ func (s *Server) Ledger() *Ledger { return s.ledger }
 
 // ServeHTTP serves the gateway, the REST API and the control API.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if s.refuseBlocked(w, r) {
+		return
+	}
 	switch {
 	case strings.EqualFold(r.Header.Get("Upgrade"), "websocket"):
 		s.wg.Add(1)

@@ -17,6 +17,7 @@ type event struct {
 // which are kept for replay. It outlives its connections.
 type session struct {
 	id        string
+	address   string // the IP address that has begun it
 	shard     [2]int64
 	intents   int64
 	threshold int

@@ -64,6 +64,8 @@ type Node interface {
 	Linked(peer fsm.NodeRef) bool
 	// Call asks another node.
 	Call(ctx context.Context, id string, m transport.Method, msg []byte) ([]byte, error)
+	// OtherReachesDiscord reports whether Bots.TryDiscord succeeds on some other node.
+	OtherReachesDiscord(ctx context.Context, bot string) bool
 	// TokenReplaced is called when a bot's token has changed.
 	TokenReplaced(bot string)
 }
@@ -89,6 +91,7 @@ type Bot struct {
 
 	gateway     atomic.Pointer[gatewayAddress] // nil until Discord has given one
 	unreachable atomic.Pointer[string]         // why the node can't reach Discord, or nil
+	way         way
 
 	mu      sync.Mutex // guards what follows
 	trip    *rest.RoundTripper

@@ -126,3 +126,5 @@ func TestNoWritesWithoutALeader(t *testing.T) {
 		}
 	})
 }
+
+func (*alone) OtherReachesDiscord(context.Context, string) bool { return false }

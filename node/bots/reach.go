@@ -3,6 +3,7 @@ package bots
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -30,20 +31,26 @@ const (
 	unreachableAfter = 10 * time.Second
 )
 
+var errAddressRefused = errors.New("the machine's address is refused")
+
 // Unreachable says why this node can't reach Discord for the bot. It returns "" if it can, or doesn't know.
 func (b *Bot) Unreachable() string {
+	if why := b.way.fault.Load(); why != nil {
+		return *why
+	}
 	if why := b.unreachable.Load(); why != nil {
 		return *why
 	}
 	return ""
 }
 
-// CheckDiscord keeps the bots' Unreachable up to date, until ctx ends.
+// CheckDiscord keeps the bots' Unreachable and this node's fsm.State.LacksDiscord up to date, until ctx ends.
 func (a *Bots) CheckDiscord(ctx context.Context) {
 	var wg sync.WaitGroup
 	for _, b := range a.all {
 		wg.Go(func() { b.checkDiscord(ctx) })
 	}
+	a.watchWays(ctx)
 	wg.Wait()
 }
 
@@ -55,6 +62,9 @@ func (b *Bot) checkDiscord(ctx context.Context) {
 		begun := time.Now()
 		if b.needsCheck() {
 			answered, err = b.reachDiscord(ctx, b.config().API)
+		}
+		if err != nil && b.hasWorker() { // unlike a shard, a worker doesn't try a node's way before it moves there
+			b.way.isSuspect.Store(true)
 		}
 		wait = checkAgainAfter
 		if answered {
@@ -90,34 +100,41 @@ func (b *Bot) needsCheck() (hasShards bool) {
 // request to that address. An error page shows that the way is open too, unless the API refuses this machine with it.
 // answered says that the API has answered.
 func (b *Bot) reachDiscord(ctx context.Context, api string) (answered bool, err error) {
-	status, body, err := b.getWithoutToken(ctx, api+"/gateway")
+	page, err := b.getWithoutToken(ctx, api+"/gateway", checkTimeout)
 	if err != nil {
 		return false, fmt.Errorf("no way to Discord's API: %w", err)
 	}
-	if status == http.StatusForbidden || status == http.StatusTooManyRequests {
-		return true, fmt.Errorf("no way to Discord's API: the machine's address is refused with status %d", status)
+	if page.status == http.StatusForbidden || page.status == http.StatusTooManyRequests {
+		return true, fmt.Errorf("no way to Discord's API: %w with status %d", errAddressRefused, page.status)
 	}
 	var gateway struct {
 		URL string `json:"url"`
 	}
-	_ = json.Unmarshal(body, &gateway) // an error page has no address
+	_ = json.Unmarshal(page.body, &gateway) // an error page has no address
 	afterWS, isWebSocket := strings.CutPrefix(gateway.URL, "ws")
 	if !isWebSocket {
 		return true, nil
 	}
-	if _, _, err := b.getWithoutToken(ctx, "http"+afterWS); err != nil {
+	if _, err := b.getWithoutToken(ctx, "http"+afterWS, checkTimeout); err != nil {
 		return true, fmt.Errorf("no way to Discord's gateway: %w", err)
 	}
 	return true, nil
 }
 
+// response is the answer to a check.
+type response struct {
+	status int
+	header http.Header
+	body   []byte
+}
+
 // getWithoutToken makes a request on a new connection, since a take-over needs new ones too.
-func (b *Bot) getWithoutToken(ctx context.Context, url string) (status int, body []byte, err error) {
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+func (b *Bot) getWithoutToken(ctx context.Context, url string, timeout time.Duration) (response, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
-		return 0, nil, err
+		return response{}, err
 	}
 	req.Header.Set("User-Agent", discord.UserAgent(b.bots.o.Version))
 	transport := outbound.Defaults(b.bots.o.Dial)
@@ -125,12 +142,12 @@ func (b *Bot) getWithoutToken(ctx context.Context, url string) (status int, body
 	defer transport.CloseIdleConnections() // which also ends a dial that is still under way
 	res, err := transport.RoundTrip(req)
 	if err != nil && ctx.Err() != nil {
-		return 0, nil, fmt.Errorf("%s doesn't answer within %v", req.URL.Host, checkTimeout)
+		return response{}, fmt.Errorf("%s doesn't answer within %v", req.URL.Host, timeout)
 	}
 	if err != nil {
-		return 0, nil, err
+		return response{}, err
 	}
 	defer func() { _ = res.Body.Close() }()
-	body, err = io.ReadAll(io.LimitReader(res.Body, 4<<10))
-	return res.StatusCode, body, err
+	body, err := io.ReadAll(io.LimitReader(res.Body, 4<<10))
+	return response{res.StatusCode, res.Header, body}, err
 }

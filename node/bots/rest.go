@@ -140,6 +140,9 @@ func (b *Bot) get(ctx context.Context, path string, into any) error {
 	if err != nil {
 		return err
 	}
+	if rest.RefusedAtEdge(res.StatusCode, res.Header) { // another node may get an answer
+		return fmt.Errorf("%w with status %d", errAddressRefused, res.StatusCode)
+	}
 	if res.StatusCode == http.StatusUnauthorized {
 		return answered{fmt.Errorf("%w: got %s for GET %s", shard.ErrTokenRefused, res.Status, path)}
 	}

@@ -166,6 +166,7 @@ func (c *Cluster) facts(st *api.Status, reports map[string]status.Report) status
 	}
 	c.State.View(func(s *fsm.State) {
 		f.RemovedBots = s.RemovedBots()
+		f.Discord = status.DiscordFactsOf(s)
 		for _, name := range s.BotNames() {
 			f.Configs[name] = s.Bot(name).Config
 			f.SessionIntents[name] = sessionIntents(s.Bot(name))

@@ -73,6 +73,8 @@ type pinRequest struct {
 	shards []fsm.ShardKey // keys in the current layout
 	to     string         // "" to take the pins away
 	why    fsm.Why
+	// refusedBefore is the bot's count of refused moves when the request began.
+	refusedBefore uint64
 }
 
 // command returns the request as an fsm.Pin.
@@ -101,21 +103,30 @@ func (o *Ops) pin(ctx context.Context, p pinRequest) error {
 	if err := o.State.AwaitLeader(ctx); err != nil {
 		return err
 	}
-	if p.why == fsm.WhyTakeover && p.to != "" { // even if the shards are pinned there, the worker gets a new try
+	o.State.View(func(s *fsm.State) { p.refusedBefore = p.refusedMoves(s).Count })
+	if p.why == fsm.WhyTakeover { // it concerns the worker too, even if the shards' pins are as wanted
 		if err := o.proposePin(ctx, &p); err != nil {
 			return err
 		}
 	}
 	for ctx.Err() == nil {
 		var pinned, moved bool
-		o.State.View(func(s *fsm.State) { pinned, moved = p.done(s) })
+		var refusal error
+		o.State.View(func(s *fsm.State) {
+			pinned, moved = p.done(s)
+			refusal = p.refusal(s)
+		})
 		switch {
+		case refusal != nil:
+			return refusal
 		case !pinned:
 			if err := o.proposePin(ctx, &p); err != nil {
 				return err
 			}
-		case moved || p.to == "":
+		case p.to == "":
 			return nil
+		case moved:
+			return o.awaitResumed(ctx, &p)
 		default:
 			_ = o.State.Await(ctx, func(s *fsm.State) bool { // or ctx has ended
 				pinned, moved := p.done(s)
@@ -172,6 +183,7 @@ func (p *pinRequest) done(s *fsm.State) (pinned, moved bool) {
 var (
 	errNotUp     = errors.New("is not up")
 	errDraining  = errors.New("is draining")
+	errNoDiscord = errors.New("has lost Discord")
 	errNoRoom    = errors.New("has no room for that many shards")
 	errParked    = errors.New("the shard is disconnected")
 	errAllParked = errors.New("all shards are disconnected")
@@ -202,6 +214,8 @@ func (o *Ops) checkTarget(p *pinRequest) (err error) {
 			err = errNotUp
 		case node.Draining:
 			err = errDraining
+		case node.LacksDiscord && len(s.NodesWithDiscord()) > 0:
+			err = errNoDiscord
 		case node.MaxShards > 0 && others+len(p.shards) > int(node.MaxShards):
 			err = errNoRoom
 		}
@@ -241,6 +255,8 @@ func refusedTarget(id string, err error) error {
 		return refuse("start the node; `botnode node list` shows which nodes are up")
 	case errors.Is(err, errDraining):
 		return refuse("run `botnode undrain " + id + "` first")
+	case errors.Is(err, errNoDiscord):
+		return refuse("the node gets shards again when Discord has answered it for a while: see `botnode status`")
 	case errors.Is(err, errNoRoom):
 		return refuse("restart the node with a larger --max-shards, or move other shards away first")
 	}

@@ -49,6 +49,8 @@ type Facts struct {
 	Configs map[string]fsm.Config
 	// SessionIntents holds, by bot, the intents that all of its sessions have.
 	SessionIntents map[string]discord.Intents
+	// Discord is what Discord refuses to single nodes.
+	Discord DiscordFacts
 	// RemovedBots names the bots that an operator has removed.
 	RemovedBots []string
 	// Requirements has an element for each bot that this node runs.
@@ -189,6 +191,7 @@ func (f *finder) bot(b *api.Bot) {
 	f.shards(b)
 	f.worker(b)
 	f.unreadyNodes(b)
+	f.refusedByDiscord(b)
 	f.differingFlags(b)
 	f.placement(b)
 	if b.DeadLetters > 0 {

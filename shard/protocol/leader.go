@@ -105,6 +105,7 @@ type Leader struct {
 	proposedAt    map[string]Time      // proposals in flight, by key
 	moves         map[shardID]*move
 	stranded      map[shardID]strandedReport
+	refusedIn     map[shardID]uint64     // the last epoch in which Discord has refused each shard's RESUMEs
 	avoidances    map[avoidKey]avoidance // the nodes that have recently failed to connect a bot's shards
 	keys          map[permitKey]*keyState
 	budgetRead    map[string]bool // bots whose budget was read in this term
@@ -139,6 +140,7 @@ func NewLeader(t Timing, established Time) *Leader {
 		proposedAt:    make(map[string]Time),
 		moves:         make(map[shardID]*move),
 		stranded:      make(map[shardID]strandedReport),
+		refusedIn:     make(map[shardID]uint64),
 		avoidances:    make(map[avoidKey]avoidance),
 		keys:          make(map[permitKey]*keyState),
 		budgetRead:    make(map[string]bool),
@@ -244,6 +246,7 @@ func (l *Leader) resetAfterRestore() {
 	clear(l.proposedAt)
 	clear(l.moves)
 	clear(l.stranded)
+	clear(l.refusedIn)
 	clear(l.keys)
 	clear(l.budgetRead)
 	clear(l.backoffs)
@@ -297,6 +300,7 @@ func (l *Leader) planNodes(now Time, s *fsm.State) map[string]liveNode {
 			l.recordDown(now, ref)
 		}
 	}
+	excludeWithoutDiscord(s, live)
 	return live
 }
 

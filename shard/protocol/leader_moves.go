@@ -58,6 +58,7 @@ func (l *Leader) Prepared(bot string, k fsm.ShardKey, epoch uint64) {
 // planMoves advances a bot's planned moves.
 func (l *Leader) planMoves(now Time, s *fsm.State, b *fsm.Bot, live map[string]liveNode) {
 	for sh := range b.EachShard() {
+		l.undoRefusedMove(now, s, b, sh, live)
 		id := shardID{b.Name, sh.Key}
 		m := l.moves[id]
 		if m == nil {

@@ -182,3 +182,18 @@ func (l *Leader) moveTimedOut(now Time, bot string, m *move) {
 	a.failedUntil = now + l.Timing.Avoid
 	l.avoidances[avoidKey{bot, m.to}] = a
 }
+
+// excludeWithoutDiscord has the nodes that lack Discord's API give up their shards like nodes that drain, if that
+// leaves a target. Their gateway connections may work, but a shard's handlers run on its owner.
+func excludeWithoutDiscord(s *fsm.State, live map[string]liveNode) {
+	hasChoice := false
+	for _, n := range live {
+		hasChoice = hasChoice || (n.target && !s.LacksDiscord(n.ref))
+	}
+	for id, n := range live {
+		if hasChoice && s.LacksDiscord(n.ref) {
+			n.target = false
+			live[id] = n
+		}
+	}
+}

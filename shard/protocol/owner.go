@@ -37,6 +37,8 @@ type View struct {
 	Begun     uint64 // the intents that the session was started with
 	Owes      uint64 // already applied events that the session is still expected to repeat
 	Retired   bool   // the bot has other shards now
+	// AwaitsResume says that the session has come from another node, and hasn't been resumed since.
+	AwaitsResume bool
 	// NoSuccessors says that the cluster's rules are too old for successors. The leader then ends a session that lacks
 	// a configured intent.
 	NoSuccessors bool

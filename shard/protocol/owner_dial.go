@@ -97,6 +97,8 @@ func (o *Owner) handleClose(now Time, in Closed) {
 	switch {
 	case v == discord.VerdictNewSession:
 		o.sessionLost()
+	case o.recordRefusal(in):
+		o.abandonSession()
 	case v == discord.VerdictResume && o.recordResumeFailure(now, false):
 		o.abandonSession()
 	default:

@@ -54,6 +54,7 @@ type (
 	Closed struct {
 		Conn    uint64
 		Verdict discord.Verdict
+		Code    discord.CloseCode // 0 without a close frame
 		// Disallowed says that Discord has closed the connection because of its intents. Denied then has the privileged
 		// intents that the application lacks according to its flags, if the flags could be read.
 		Disallowed bool
@@ -145,6 +146,8 @@ type (
 		Epoch uint64
 		Again bool
 	}
+	// ResumeRefused tells the leader that Discord doesn't let this node resume the session of the previous owner.
+	ResumeRefused struct{ Epoch uint64 }
 	// Late says that Discord has answered IDENTIFY with nothing but heartbeats for a while.
 	Late struct{}
 	// Contested says that the session has begun to be lost right after each RESUME.
@@ -171,6 +174,8 @@ func (Stranded) action()  {}
 func (Late) action()      {}
 func (Contested) action() {}
 func (Released) action()  {}
+
+func (ResumeRefused) action() {}
 
 func (Tick) step(*Owner, Time) {}
 
@@ -204,6 +209,11 @@ func (in Applied) step(o *Owner, now Time) {
 		// The wait was for an earlier ownership.
 		o.contest.wait = 0
 		o.wasRefused = false
+		o.retryAt = now
+	}
+	if old.Epoch != in.View.Epoch && o.resumeFailures.refusals > 0 {
+		o.resumeFailures = resumeFailures{}
+		o.failures = 0 // or the next move to this node would take much longer to fail
 		o.retryAt = now
 	}
 	if old.Announced != in.View.Announced {

@@ -1,5 +1,7 @@
 package protocol
 
+import "github.com/botnode/botnode/discord"
+
 // resumeFailures counts a session's failed RESUMEs since its last successful one. It counts within one epoch, since
 // failures from before another node had the shard are stale. Discord doesn't always say that a session is over: it
 // may close the connection at each RESUME, or never answer.
@@ -9,6 +11,8 @@ type resumeFailures struct {
 	since   Time // time of the first failed RESUME
 	own     int  // failures at the session's own address, which may itself be gone
 	general int  // failures at Discord's general address
+
+	refusals int // see recordRefusal
 }
 
 // maxResumeFailures is how many failures at each address it takes to give up a session.
@@ -76,4 +80,27 @@ func (o *Owner) recordDialFailure() {
 func (o *Owner) abandonSession() {
 	o.sessionLost()
 	o.failures = 0 // the dials succeeded, so the next one needs no backoff
+}
+
+// Discord may not let a session change its address. After refusalsToReport refusals the new owner tells the leader,
+// which undoes a planned move. If the shard is still here after refusalsToGiveUp, which takes 3 to 7 s with the waits
+// between them, it gets a new session.
+const (
+	refusalsToReport = 3
+	refusalsToGiveUp = 8
+)
+
+// recordRefusal counts a close with 4000 that answers the RESUME of a session from another node. It reports whether the
+// session counts as lost.
+func (o *Owner) recordRefusal(in Closed) bool {
+	if o.conn.phase != Resuming || in.Code != discord.CloseUnknownError || !o.view.AwaitsResume {
+		return false
+	}
+	r := &o.resumeFailures
+	r.resetUnless(o.conn.sid, o.conn.epoch)
+	r.refusals++
+	if r.refusals >= refusalsToReport {
+		o.emit(ResumeRefused{Epoch: o.conn.epoch})
+	}
+	return r.refusals >= refusalsToGiveUp
 }

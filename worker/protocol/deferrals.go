@@ -102,6 +102,7 @@ func (h *Host) watchInteractions(state *fsm.State) {
 		}
 		worker := consumerOf(state, fsm.ConsumerRef{Bot: list.bot, Consumer: fsm.WorkerConsumer})
 		d := deferrer{host: h, list: list, bot: state.Bot(list.bot), worker: worker}
+		d.standsBack = h.leavesRequestsToOthers(state, worker)
 		list.watched = slices.DeleteFunc(list.watched, func(in *Interaction) bool {
 			in.watch.listed = !h.closed && d.step(in)
 			return !in.watch.listed
@@ -115,6 +116,15 @@ type deferrer struct {
 	list   *botInteractions
 	bot    *fsm.Bot
 	worker *fsm.Consumer
+	// standsBack means that the host acts only for the interactions that its own programs have got.
+	standsBack bool
+}
+
+// leavesRequestsToOthers reports whether this node lacks Discord, and another node of the worker doesn't. If this node
+// won the change of a record, the others would wait for a request that never arrives.
+func (h *Host) leavesRequestsToOthers(state *fsm.State, worker *fsm.Consumer) bool {
+	hasDiscord := func(cp fsm.Copy) bool { return !state.LacksDiscord(cp.Node) }
+	return state.LacksDiscord(h.Self) && slices.ContainsFunc(worker.Copies, hasDiscord)
 }
 
 func (d deferrer) now() Time { return d.host.at.Now }
@@ -150,6 +160,12 @@ func (d deferrer) step(in *Interaction) (goOn bool) {
 		w.nextAt = d.now() + RetryAfter
 		d.host.due(w.nextAt)
 		return true
+	}
+	isOwn := in.Answered() || (in.run.copy != nil && in.run.copy.isServing())
+	if d.standsBack && !isOwn && ownChange.Rev == 0 {
+		w.nextAt = nextPeriod(d.now(), sweepEvery)
+		isUnsettled := r.AwaitsNotice() || (hasDeferral && !r.Answered)
+		return isUnsettled || age < 2*answerWindow
 	}
 	if r.AwaitsNotice() {
 		d.followNotice(in, r, age, ownChange)

@@ -26,9 +26,14 @@ const (
 	hangsAfter       = 10 * time.Second
 )
 
+// drainWithoutDiscord bounds the drain of a copy whose node lacks Discord. Its listeners can save their data in that
+// time, and would wait in vain for their requests.
+const drainWithoutDiscord = 2 * time.Second
+
 // checkDrain has a copy drain when it is asked to, and stops a draining copy when it is done. more means that the copy
 // has events left to read.
 func (l *lifecycle) checkDrain(v *view, more bool) {
+	l.lacksDiscord = v.state.LeavesToReachDiscord(v.bot, v.consumer, &v.me)
 	if l.copy.lingering.staysForConversations() {
 		return
 	}
@@ -103,8 +108,8 @@ type drain struct {
 	hurried bool
 	// isLeaving means that the copy's supervisor or node is stopping, and has a deadline of its own.
 	isLeaving bool
-	// isGivenUp means that the copy's release is rolled back, and its listeners hang. It gets no new events then, and
-	// only a short time for those that it has.
+	// isGivenUp means that the copy's release is rolled back and its listeners hang, or that its node lacks
+	// Discord. It gets no new events then, and only a short time for those that it has.
 	isGivenUp bool
 }
 
@@ -112,6 +117,10 @@ func (l *lifecycle) drain() drain {
 	d := drain{
 		events: &l.events, now: l.now(), beganAt: l.status.since, timeout: millis(l.settings.DrainTimeoutMS),
 		takesNoMore: l.cursor.takesNoMore, hurried: cmp.Or(l.copy.family.parent, l.copy).quietWait.hurried,
+	}
+	if cmp.Or(l.copy.family.parent, l.copy).life.lacksDiscord {
+		d.isGivenUp = true
+		d.timeout = min(d.timeout, drainWithoutDiscord)
 	}
 	if !l.copy.trial.isRolledBack {
 		return d
@@ -209,4 +218,14 @@ func (l *lifecycle) servesOn() bool {
 	return l.copy.family.parent.family.anyChild(func(child *WorkerCopy) bool {
 		return child.runsEvents() && child.status.isDraining() && child.life.drain().servesOn()
 	})
+}
+
+// awaitsDiscordInVain reports whether a stopped copy has waited long enough for the responses to its last requests,
+// given that it leaves a node without Discord.
+func (l *lifecycle) awaitsDiscordInVain(state *fsm.State) bool {
+	whole := cmp.Or(l.copy.family.parent, l.copy)
+	consumer := consumerOf(state, whole.Ref)
+	me, isListed := consumer.Copy(whole.ID)
+	leaves := isListed && state.LeavesToReachDiscord(state.Bot(whole.Ref.Bot), consumer, &me)
+	return leaves && l.host.due(l.shutdown.since+requestGap)
 }

@@ -19,6 +19,8 @@ type lifecycle struct {
 	askedToDrain bool
 	// drainedAt is since when a draining copy has had no event to wait for; 0 while it has.
 	drainedAt Time
+	// lacksDiscord means that the copy has to leave its node, because its requests don't reach Discord from there.
+	lacksDiscord bool
 }
 
 // processState is what the node knows of the processes of a worker's copy. It only rises.

@@ -22,6 +22,9 @@ import (
 const (
 	// healthyAfter is how long a copy must have served until a crash no longer counts as a failed start.
 	healthyAfter = 5 * time.Second
+	// settledAfter is how long a copy must have served until its node counts as one on which the program works. It
+	// spans the usual timeouts of a connection to a database.
+	settledAfter = time.Minute
 	// linksWait is how long the links of a crashed copy are still read. They may have reports of finished events left.
 	linksWait = 20 * time.Millisecond
 	// ownExitWait is how long a program that is ending by itself may take before it gets botnode's SIGTERM. The signal
@@ -52,7 +55,7 @@ func (l *lifecycle) staysInPhase(state *fsm.State) bool {
 		}
 		return s.isUnplanned() && len(l.addons.links) > 0 && !l.host.due(s.since+linksWait)
 	case remembering:
-		return s.call.pending()
+		return s.call.pending() && !l.awaitsDiscordInVain(state)
 	case acking:
 		return l.awaitsLastAck(state)
 	case stopping:
@@ -167,9 +170,11 @@ func (l *lifecycle) ending(state *fsm.State) fsm.Ending {
 	}
 	// A supervisor that loses its link kills its copies, and the node may notice that first.
 	hasOutsideCause := l.shutdown.cause == causeOutside || l.supervisor.linkState != linkOpen
+	crashedSoon := l.shutdown.blamesProgram() && !l.status.hasServedFor(settledAfter, l.now())
 	return fsm.Ending{
-		Interrupted: uint64(len(l.verdict.interrupted)),
-		Blameless:   l.shutdown.isUnplanned() && (hasOutsideCause || l.copy.hasCrashedOverDiscord()),
+		Interrupted:  uint64(len(l.verdict.interrupted)),
+		Blameless:    l.shutdown.isUnplanned() && (hasOutsideCause || l.copy.hasCrashedOverDiscord()),
+		IsShortLived: crashedSoon && !l.copy.lingering.hasBegun() && state.Rules >= fsm.RulesHome,
 	}
 }
 
@@ -189,7 +194,7 @@ func (l *lifecycle) staysForOtherParts(state *fsm.State) bool {
 		return false
 	}
 	b := state.Bot(l.Ref.Bot)
-	return b.AnyPartDrains() && b.WholeWorkerEnds()
+	return b.AnyPartDrains() && state.AllPartsEnd(b)
 }
 
 // endProcesses tells the supervisor, once, to end the copy's processes.

@@ -29,6 +29,9 @@ func explain(err error) error {
 		return rest.Redact(err)
 	}
 	status := no.Response.StatusCode
+	if rest.RefusedAtEdge(status, no.Response.Header) {
+		return fmt.Errorf("this machine's address is refused: %s", no.Response.Status)
+	}
 	if no.Message == "" {
 		return refusal{fmt.Errorf("unexpected response from Discord: %s", no.Response.Status), status}
 	}
@@ -49,7 +52,7 @@ func isRefusal(err error) bool {
 // inaccessible reports whether the bot has no access to the request's target (403 or 404).
 func inaccessible(err error) bool {
 	var no *disgorest.Error
-	if !errors.As(err, &no) || no.Response == nil {
+	if !errors.As(err, &no) || no.Response == nil || rest.RefusedAtEdge(no.Response.StatusCode, no.Response.Header) {
 		return false
 	}
 	return no.Response.StatusCode == http.StatusForbidden || no.Response.StatusCode == http.StatusNotFound

@@ -119,7 +119,7 @@ func (c *Cluster) Beside() *Cluster {
 // NewDiscord starts a simulated Discord that ends with the test.
 func (c *Cluster) NewDiscord(o sim.Options) *sim.Server {
 	c.T.Helper()
-	o.Listener = c.Listen()
+	o.Listener = c.listenAsDiscord()
 	s := sim.New(o)
 	c.Must(s.Start())
 	c.T.Cleanup(s.Close)
