@@ -101,12 +101,12 @@ func isActiveOnlyOn(w *api.Worker, node string) bool {
 func whyNoMove(w *api.Worker, to string) string {
 	there := slices.IndexFunc(w.Copies, func(c api.WorkerCopy) bool { return c.Node == to })
 	switch {
+	case there < 0:
+		return "node " + to + " doesn't offer to run it; `botnode worker status` lists those that do"
 	case w.Home.Pin != to:
 		return "its pin has ended, or the cluster's upgrade to rules version 11 isn't finished"
 	case w.Stop != nil:
 		return "it is stopped, and starts on " + to + " after `botnode resume`"
-	case there < 0:
-		return "node " + to + " doesn't offer to run it; `botnode worker status` lists those that do"
 	case w.Copies[there].Obstacle != "" && w.Copies[there].Obstacle != api.WorkerInstalling:
 		return "it can't start on " + to + ": " + w.Copies[there].ObstacleWhy
 	}

@@ -222,7 +222,7 @@ func (c *Configure) apply(s *State) Result {
 		cfg.WorkerMaxMemory = 0
 		cfg.WorkerRestartAt = ""
 	}
-	if !s.hasRules(rulesHome) {
+	if !s.hasRules(RulesHome) {
 		cfg.FollowWorker = nil
 	}
 	policies, err := cfg.Policies()

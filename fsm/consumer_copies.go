@@ -234,6 +234,8 @@ type Ending struct {
 	Interrupted uint64
 	// Blameless means that the program is not the cause of the crash, which then doesn't count against its release.
 	Blameless bool
+	// IsShortLived means that the program has crashed before it had served for a minute. It is set from RulesHome on.
+	IsShortLived bool
 }
 
 // Kind implements Command.
@@ -257,6 +259,9 @@ func (c *UpdateCopy) encode(w *writer) {
 		w.uint(c.Ending.Interrupted)
 		w.bool(c.Ending.Blameless)
 	}
+	if c.Ending.IsShortLived {
+		w.bool(true)
+	}
 }
 
 func (c *UpdateCopy) decode(r *reader) {
@@ -279,7 +284,11 @@ func (c *UpdateCopy) decode(r *reader) {
 		return
 	}
 	c.Ending = Ending{Interrupted: r.uint(), Blameless: r.bool()}
-	if c.Ending == (Ending{}) {
+	hasLastField := len(r.b) > 0
+	if hasLastField {
+		c.Ending.IsShortLived = r.bool()
+	}
+	if c.Ending == (Ending{}) || hasLastField != c.Ending.IsShortLived {
 		r.fail("a copy's end is reported with empty fields")
 	}
 }
@@ -314,41 +323,22 @@ func (c *UpdateCopy) stop(s *State, b *Bot, consumer *Consumer, cp *Copy) {
 	why := shorten(c.Why)
 	supervisor := cp.Supervisor
 	running := cp.isRunning()
-	dropOffers := c.Failed && running
 	x := newReconciler(s, b, consumer)
-	isFailedMove := dropOffers && x.isFailedMove(cp)
 	// A node reports CopyStopping after its copy's last progress. So a copy that goes without it was on a silent node.
 	if c.State == CopyGone {
 		b.loseCopy(consumer, cp, cmp.Or(why, reasonNodeEnded))
 	}
+	isRolledBack := false // if so, the release was at fault, and not the supervisor
 	switch {
-	case why != "" && running && (c.Ending.Blameless || isFailedMove):
-		b.recordCrash(consumer, cp, why)
 	case why != "" && running:
 		b.recordCrash(consumer, cp, why)
-		if c.Failed && consumer.IsSupervised() {
-			b.noteFailedStart(supervisor)
-		}
-		if c.State == CopyStopping && b.awaitsRelease(consumer) {
-			consumer.trialCrashes++
-		}
-		_, wantedRelease := b.WantedOf(consumer)
-		if b.blameRelease(s, consumer, cp, c) {
-			dropOffers = false // the release was at fault, not the supervisor
-		} else if !IsOfWorker(consumer.Name) || cp.Release == wantedRelease {
-			b.countCrash(consumer, c.Suspects)
-		}
+		isRolledBack = !c.Ending.Blameless && c.blame(x, cp)
 	case why != "" && cp.Crashed: // a better reason for a crash that is recorded already
 		b.explainCrash(consumer, cp, why)
 		b.Releases.explainFailure(cp.Release, consumer.Why)
 		b.Home.explainFailedMove(cp, consumer.Why)
 	}
-	if !c.Failed {
-		x.noteRanWell(cp)
-	} else if dropOffers && x.judgeFailedStart(cp) {
-		consumer.pauseOffers(supervisor)
-		dropOffers = false
-	}
+	dropOffers := running && !isRolledBack && c.judgeNode(x, cp)
 	if dropOffers && IsOfWorker(consumer.Name) {
 		b.noteFailedTakeover(s, cp)
 	}
@@ -360,6 +350,40 @@ func (c *UpdateCopy) stop(s *State, b *Bot, consumer *Consumer, cp *Copy) {
 		droppedOffer := dropOffers && o.State == CopyOffered && o.Supervisor == supervisor
 		return o.State == CopyGone || droppedOffer
 	})
+}
+
+func (c *UpdateCopy) isShortLived() bool { return c.Failed || c.Ending.IsShortLived }
+
+// blame counts a crash against the copy's release and events, and reports whether the release is rolled back now.
+func (c *UpdateCopy) blame(x reconciler, cp *Copy) (isRolledBack bool) {
+	if c.Failed && x.IsSupervised() {
+		x.b.noteFailedStart(cp.Supervisor)
+	}
+	if c.State == CopyStopping && x.b.awaitsRelease(x.Consumer) {
+		x.trialCrashes++
+	}
+	_, wantedRelease := x.wanted()
+	nodeIsLikelyCause := c.isShortLived() && x.hasJustMoved(cp)
+	if !nodeIsLikelyCause && x.b.blameRelease(x.s, x.Consumer, cp, c) {
+		return true
+	}
+	if !x.isWorker() || cp.Release == wantedRelease {
+		x.b.countCrash(x.Consumer, c.Suspects)
+	}
+	return false
+}
+
+// judgeNode records what a copy's end says about its node, and reports whether its supervisor loses its offers.
+func (c *UpdateCopy) judgeNode(x reconciler, cp *Copy) (dropOffers bool) {
+	if !c.isShortLived() {
+		x.noteRanWell(cp)
+		return false
+	}
+	stays := x.judgeShortLife(cp, c.Failed)
+	if stays && c.Failed {
+		x.pauseOffers(cp.Supervisor)
+	}
+	return c.Failed && !stays
 }
 
 // ConsumerHandler is the prefix of the handler name in a consumer's dead letters. The consumer's name follows it.

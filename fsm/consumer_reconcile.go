@@ -28,12 +28,11 @@ type reconciler struct {
 	s         *State
 	b         *Bot
 	placement Placement
-	pin       string // State.WorkerPin
 }
 
 func newReconciler(s *State, b *Bot, c *Consumer) reconciler {
 	placement, _ := ParsePlacement(b.Config.Placement) // a placement that can't be parsed prefers no node
-	return reconciler{c, s, b, placement, s.WorkerPin(b)}
+	return reconciler{c, s, b, placement}
 }
 
 // reconcile takes the next steps towards the goal that one copy is active and needs no replacement. For a consumer of

@@ -7,7 +7,7 @@ import "slices"
 
 // FollowsWorker reports whether the cluster follows a worker. node is that of its active copy, if it has one now.
 func (s *State) FollowsWorker() (node NodeRef, follows bool) {
-	if len(s.bots) != 1 || !s.hasRules(rulesHome) {
+	if len(s.bots) != 1 || !s.hasRules(RulesHome) {
 		return NodeRef{}, false
 	}
 	b := sortedValues(s.bots)[0]

@@ -78,9 +78,8 @@ func (c *Pin) apply(s *State) Result {
 		sh.PinWhy = why
 	}
 	b.PinRev++
-	if why == WhyTakeover && s.hasRules(rulesHome) {
-		b.retryFailedMoves()
-		s.reconcileConsumers()
+	if c.Why == WhyTakeover {
+		b.pinWorker(s, c.To)
 	}
 	return Result{Version: b.PinRev}
 }

@@ -82,10 +82,10 @@ var rulesOf = map[Kind]uint64{
 	KindReportDiscord: rulesLackOfDiscord,
 	KindReturnShard:   rulesRefusedResume,
 
-	KindReturnWorker:     rulesHome,
-	KindReportPort:       rulesHome,
-	KindPinLeader:        rulesHome,
-	KindAnnounceTransfer: rulesHome,
+	KindReturnWorker:     RulesHome,
+	KindReportPort:       RulesHome,
+	KindPinLeader:        RulesHome,
+	KindAnnounceTransfer: RulesHome,
 
 	KindAgeSavedFiles: RulesSavedFiles,
 	KindNoteBackup:    RulesBackupFacts,
@@ -157,6 +157,10 @@ const RulesSavedFiles = 10
 // and the releases that were rolled back.
 const RulesBackupFacts = 10
 
+// RulesHome are the first rules under which a worker returns to its home node and stays there after crashes, and the
+// shards and the leadership follow it.
+const RulesHome = 11
+
 // rulesSettings are the first rules under which a bot's settings override the nodes' flags for workers and alerts.
 const rulesSettings = 10
 
@@ -216,7 +220,6 @@ const (
 	rulesMigrationMoves = 10 // a migration that hasn't begun is taken from a node that stops, drains or is silent
 
 	rulesSuperseded = 11 // the count of superseded events, and the key worker_replay
-	rulesHome       = 11 // a worker returns to its home node, and stays after crashes; shards and leadership follow it
 
 	rulesLackOfDiscord = 11 // the bots avoid a node that alone lacks Discord
 	rulesRefusedResume = 11 // a planned move is undone if Discord refuses the new owner's RESUME

@@ -252,7 +252,7 @@ type State struct {
 	agreed   HashPoint
 	erasures erasures
 	backups  BackupFacts
-	// Leadership is used from rulesHome on.
+	// Leadership is used from RulesHome on.
 	Leadership Leadership
 
 	// clientsRev counts the changes that may have ended a client's session or moved it to another

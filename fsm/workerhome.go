@@ -5,25 +5,32 @@ import "slices"
 // This file decides on which node a worker runs. Its home node is the one that its placement prefers most.
 // docs/design/placement.md gives the reasons for the rules.
 
-// maxEarlyCrashes is how many copies in a row may crash just after their start, until their node counts as unable to
-// start the program. The effects of commands depend on this value, so all nodes must have the same.
-const maxEarlyCrashes = 10
-
-// Home is what the state remembers of where a worker has run. It is used from rulesHome on.
+// Home is what the state remembers of where a worker has run. It is used from RulesHome on.
 type Home struct {
 	// IsReturning means that a fail-back has begun. Returns counts the fail-backs.
 	IsReturning bool
 	Returns     RecentMoves
-	// FailedMoves are the preferred nodes that couldn't start the program. The slice is never changed in place.
-	FailedMoves []FailedMove
-	Port        Port
-	// ranWellOn is the id of the last node on which the program has worked, or "" if it has since failed there too.
-	// earlyCrashes counts the copies in a row that have crashed there just after their start.
-	ranWellOn    string
+	// Pin is the id of the node that `botnode takeover` has pinned the worker to, or "".
+	Pin  string
+	Port Port
+
+	// failedMoves has the preferred nodes that couldn't run the program. The slice is never changed in place.
+	failedMoves []FailedMove
+	// ranWell is where the program has last worked, or the zero value if it has since failed there too.
+	ranWell run
+	// earlyCrashes counts the short-lived copies after which the worker has stayed on its present node.
 	earlyCrashes uint64
 }
 
-// FailedMove says that a supervisor couldn't start a release that had just worked on another node.
+// run names a node by its id, and a release that has run there.
+type run struct {
+	node    string
+	release uint64
+}
+
+func runOf(cp *Copy) run { return run{cp.Node.ID, cp.Release} }
+
+// FailedMove says that a supervisor couldn't run a release that had just worked on another node.
 type FailedMove struct {
 	Node                NodeRef
 	Supervisor, Release uint64
@@ -33,28 +40,27 @@ type FailedMove struct {
 func (f *FailedMove) isAt(cp *Copy) bool { return f.Node == cp.Node && f.Supervisor == cp.Supervisor }
 
 func (h *Home) forgetFailedMoves(match func(FailedMove) bool) {
-	h.FailedMoves = slices.DeleteFunc(slices.Clone(h.FailedMoves), match)
+	h.failedMoves = slices.DeleteFunc(slices.Clone(h.failedMoves), match)
 }
 
-// WorkerPin returns the id of the node that `botnode takeover` has pinned a bot's worker to, or "". The worker has no
-// pin of its own, so that its pin ends whenever those of the shards do.
-func (s *State) WorkerPin(b *Bot) (id string) {
-	if b.PinRev == 0 || !s.hasRules(rulesHome) {
-		return ""
-	}
-	for _, sh := range b.shards {
-		if sh.PinWhy == WhyTakeover && !sh.Parked {
-			id = max(id, sh.Pin) // the result mustn't depend on the map's order
-		}
-	}
-	return id
+// FailedMoves returns the failures for which nodes are avoided. Another release gives those nodes another try, but only
+// once it serves. If its first start failed on such a node, it would be rolled back, and no deploy could succeed.
+func (w *Worker) FailedMoves() []FailedMove {
+	rs := &w.Releases
+	return slices.DeleteFunc(slices.Clone(w.Home.failedMoves), func(f FailedMove) bool {
+		return f.Release != rs.Current && rs.inState(rs.Current, ReleaseStarting) == nil
+	})
 }
 
-func (x reconciler) followsHomeRules() bool { return x.isWorker() && x.s.hasRules(rulesHome) }
+func (x reconciler) isAtFailedMove(cp *Copy) bool {
+	return x.isWorker() && slices.ContainsFunc(x.b.FailedMoves(), func(f FailedMove) bool { return f.isAt(cp) })
+}
+
+func (x reconciler) followsHomeRules() bool { return x.isWorker() && x.s.hasRules(RulesHome) }
 
 // groupOfNode returns the rank of a node by the operator's orders. Lower groups are preferred.
 func (x reconciler) groupOfNode(id string) int {
-	if x.isWorker() && id == x.pin {
+	if x.isWorker() && id == x.b.Home.Pin {
 		return -1
 	}
 	return x.placement.Group(id)
@@ -62,7 +68,7 @@ func (x reconciler) groupOfNode(id string) int {
 
 // group is groupOfNode for a copy, except that a node to which a move has failed comes after all others.
 func (x reconciler) group(cp *Copy) int {
-	if x.isWorker() && slices.ContainsFunc(x.b.Home.FailedMoves, func(f FailedMove) bool { return f.isAt(cp) }) {
+	if x.isAtFailedMove(cp) {
 		return len(x.placement.Prefer) + 1
 	}
 	return x.groupOfNode(cp.Node.ID)
@@ -73,11 +79,17 @@ func (x reconciler) betterPlaced(current *Copy) (best *Copy) {
 	if x.bringsFiles(current) { // the next copy would start at the same node
 		return nil
 	}
+	if !x.movesWithMain() {
+		if offer := x.bestOffer(current, false); offer != nil && x.hasFailedToStart(offer) {
+			return nil // see gainOfMove
+		}
+	}
+	handicapAt := func(cp *Copy) handicap { return x.s.handicapOf(x.b.nodeOf(cp)) }
 	bestGroup := x.group(current)
 	for i := range x.Copies {
 		cp := &x.Copies[i]
 		maySucceed := cp.State < CopyActive && !cp.Standby && !cp.IsPaused && !x.hasFailedToStart(cp)
-		if maySucceed && x.group(cp) < bestGroup && x.mayStart(cp) {
+		if maySucceed && x.group(cp) < bestGroup && x.mayStart(cp) && handicapAt(cp) <= handicapAt(current) {
 			best = cp
 			bestGroup = x.group(cp)
 		}
@@ -87,7 +99,7 @@ func (x reconciler) betterPlaced(current *Copy) (best *Copy) {
 
 // isOrderedTo reports whether an operator has asked for the node of the copy next since current was started.
 func (x reconciler) isOrderedTo(current, next *Copy) bool {
-	return next.Node.ID == x.pin || current.Placement != x.b.Config.Placement
+	return next.Node.ID == x.b.Home.Pin || current.Placement != x.b.Config.Placement
 }
 
 // movesNow reports whether a copy is to be replaced now by one on a preferred node.
@@ -109,13 +121,20 @@ func (w *Worker) consumersThatMoveTogether() []*Consumer {
 	return w.ofWorker[:1]
 }
 
+func (x reconciler) movesWithMain() bool { return !x.IsPart() || x.b.HasReplicatedPaths() }
+
 // partsMoveWithFiles reports whether all parts have to end, so that their files can move. x is the main consumer.
 func (x reconciler) partsMoveWithFiles() bool {
-	return x.followsHomeRules() && slices.ContainsFunc(x.b.consumersThatMoveTogether(), func(c *Consumer) bool {
+	together := x.b.consumersThatMoveTogether()
+	if !x.followsHomeRules() || !slices.ContainsFunc(together, (*Consumer).IsSupervised) {
+		return false
+	}
+	return slices.ContainsFunc(together, func(c *Consumer) bool {
 		part := x
 		part.Consumer = c
-		return c.IsSupervised() && nil != c.find(func(cp *Copy) bool {
-			return cp.State >= CopyActive && part.movesNow(cp)
+		return nil != c.find(func(cp *Copy) bool {
+			goesBack := hasBeenStarted(cp) && part.isAtFailedMove(cp) && part.betterPlaced(cp) != nil
+			return goesBack || (cp.State >= CopyActive && part.movesNow(cp))
 		})
 	})
 }
@@ -147,8 +166,13 @@ func (x reconciler) returnTarget() NodeRef {
 	return NodeRef{}
 }
 
-// endNeedlessReturn ends a fail-back that is done, or has lost its target.
-func (x reconciler) endNeedlessReturn() {
+// endNeedlessMoves ends a pin to a node that is gone, drains or has fallen silent, and a fail-back that is done or has
+// lost its target.
+func (x reconciler) endNeedlessMoves() {
+	isAtPin := func(cp *Copy) bool { return cp.Node.ID == x.b.Home.Pin && !x.losesItsNode(cp) }
+	if x.b.Home.Pin != "" && !x.b.AnyWorkerCopy(isAtPin) {
+		x.b.Home.Pin = ""
+	}
 	if x.b.Home.IsReturning && x.returnTarget().None() {
 		x.b.Home.IsReturning = false
 	}
@@ -157,7 +181,7 @@ func (x reconciler) endNeedlessReturn() {
 // ReturnTarget returns the node to which a ReturnWorker would move a bot's worker now, or no node.
 func (s *State) ReturnTarget(b *Bot) NodeRef {
 	main := b.mainConsumer()
-	if main == nil || !b.Config.Failback || b.Home.IsReturning || !s.hasRules(rulesHome) {
+	if main == nil || !b.Config.Failback || b.Home.IsReturning || !s.hasRules(RulesHome) {
 		return NodeRef{}
 	}
 	x := newReconciler(s, b, main)
@@ -206,10 +230,21 @@ func (c *ReturnWorker) apply(s *State) Result {
 	})
 }
 
+// pinWorker is the effect of `botnode takeover` on a bot's worker. to is "" to end the pin.
+func (b *Bot) pinWorker(s *State, to string) {
+	main := b.mainConsumer()
+	if main == nil || !s.hasRules(RulesHome) {
+		return
+	}
+	b.Home.Pin = to
+	if to != "" {
+		b.retryFailedMoves()
+	}
+	main.reconcile(s, b)
+}
+
 // retryFailedMoves gives each node another try, because an operator has asked for it.
 func (w *Worker) retryFailedMoves() {
-	w.Home.FailedMoves = nil
-	if main := w.mainConsumer(); main != nil {
-		main.failedStarts = nil
-	}
+	w.Home.failedMoves = nil
+	w.mainConsumer().failedStarts = nil
 }

@@ -44,12 +44,13 @@ func TestWorkerReturnsAtAQuietMoment(t *testing.T) {
 
 func TestWhatCallsAReturnOff(t *testing.T) {
 	for name, cause := range map[string]func(*bench){
-		"the home dies":          func(b *bench) { b.must(&Down{Node: joe}) },
-		"the home is drained":    func(b *bench) { b.must(&Drain{ID: "joe", On: true}) },
-		"its disk fills":         func(b *bench) { b.must(fullDisk(joe)) },
-		"a deploy begins":        (*bench).deploy,
-		"the worker is pinned":   func(b *bench) { b.must(b.takeover("mike")) },
-		"files are unreplicated": func(b *bench) { b.must(b.claim(mike, 11, "large")) },
+		"the home dies":              func(b *bench) { b.must(&Down{Node: joe}) },
+		"the home is drained":        func(b *bench) { b.must(&Drain{ID: "joe", On: true}) },
+		"its disk fills":             func(b *bench) { b.must(fullDisk(joe)) },
+		"it has data on a full disk": func(b *bench) { b.must(hasWritten(joe, "bot.db"), fullDisk(joe)) },
+		"a deploy begins":            (*bench).deploy,
+		"the worker is pinned":       func(b *bench) { b.must(b.takeover("mike")) },
+		"files are unreplicated":     func(b *bench) { b.must(b.claim(mike, 11, "large")) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := awayBench(t, homeIsJoe)
@@ -77,16 +78,18 @@ func failedHomeBench(t *testing.T) *bench {
 func TestWhenAFailedHomeIsTriedAgain(t *testing.T) {
 	const again, notAgain = "5 starting", "4 starting"
 	restart := RestartConsumer{ConsumerRef: theWorker, Version: 2}
+	scheduled := &RestartBySetting{AutoRestart{Copy: 2}, restart}
 	for name, tc := range map[string]struct {
 		cause func(*bench)
 		want  string
 	}{
-		"a crash":               {func(b *bench) { b.must(crash(2, false)) }, notAgain},
-		"a scheduled restart":   {func(b *bench) { b.must(&RestartBySetting{AutoRestart{Copy: 2}, restart}) }, notAgain},
-		"an operator's restart": {func(b *bench) { b.must(&restart) }, again},
-		"a takeover":            {func(b *bench) { b.must(b.takeover("joe")) }, again},
-		"no other node is left": {func(b *bench) { b.must(&Down{Node: mike}) }, again},
-		"it fails away too":     {func(b *bench) { b.must(crash(2, false), crash(4, true)) }, again},
+		"a crash":                  {func(b *bench) { b.must(crash(2, false)) }, notAgain},
+		"a scheduled restart":      {func(b *bench) { b.must(scheduled) }, notAgain},
+		"an operator's restart":    {func(b *bench) { b.must(&restart) }, again},
+		"a takeover":               {func(b *bench) { b.must(b.takeover("joe")) }, again},
+		"no other node is left":    {func(b *bench) { b.must(&Down{Node: mike}) }, again},
+		"it fails away too":        {func(b *bench) { b.must(crash(2, false), crash(4, true)) }, again},
+		"it crashes soon away too": {func(b *bench) { b.must(shortLife(2)) }, again},
 		"its node restarts": {func(b *bench) {
 			next := b.restart(joe, deploysWithFiles, 6)
 			b.install(1, InstallDone, next)
@@ -107,7 +110,7 @@ func TestFailedHomeFailsNoDeploy(t *testing.T) {
 	b.deploy()
 	b.install(2, InstallDone, joe, mike)
 	b.must(raise(2, CopyGone), raise(4, CopyReady), exclusiveOffer(6, mike))
-	b.must(returnTo(joe), b.quietMoment(4), raise(4, CopyGone), raise(5, CopyReady), crash(5, true))
+	b.must(returnTo(joe), b.quietMoment(4), raise(4, CopyGone), crash(5, true))
 	b.must(raise(6, CopyReady), exclusiveOffer(7, joe))
 	b.wantCode(Old, returnTo(joe))
 	if r, _ := b.bot().Releases.Get(2); r.State != ReleaseTrial || r.Crashes != 0 {
@@ -183,4 +186,67 @@ func TestPartsFollowATakeoverAndReturn(t *testing.T) {
 			b.wantActive(placeOfCopy, "joe joe joe")
 		})
 	}
+}
+
+func shortLife(id uint64) *UpdateCopy {
+	report := crash(id, false)
+	report.Ending.IsShortLived = true
+	return report
+}
+
+func TestReturnIsUndoneAtTheThirdCrash(t *testing.T) {
+	b := awayBench(t, homeIsJoe)
+	b.must(returnTo(joe), b.quietMoment(1), raise(1, CopyGone))
+	for id := uint64(3); id < 6; id++ {
+		b.wantStarted(fmt.Sprint(id, " starting"))
+		b.must(raise(id, CopyReady), exclusiveOffer(id+1, joe), shortLife(id))
+		b.throughSnapshot()
+	}
+	b.must(raise(2, CopyReady))
+	b.wantCode(Old, returnTo(joe))
+}
+
+func TestNoReleaseBeginsOnAFailedHome(t *testing.T) {
+	b := failedHomeBench(t)
+	for release, id := uint64(2), uint64(2); release < 5; release, id = release+1, id+2 {
+		b.deploy()
+		b.install(release, InstallDone, joe, mike)
+		b.must(raise(id, CopyGone), raise(id+2, CopyReady), exclusiveOffer(id+4, mike))
+		b.wantStarted(fmt.Sprint(id+2, " active"))
+	}
+}
+
+func TestPinOfTheWorkerEndsWithItsNode(t *testing.T) {
+	for name, cause := range map[string][]Command{
+		"dead":    {&Down{Node: mike}},
+		"drained": {&Drain{ID: "mike", On: true}},
+		"silent":  {raise(2, CopyGone), crash(1, false)},
+	} {
+		b := awayBench(t, homeIsJoe)
+		b.must(b.takeover("mike"))
+		b.throughSnapshot()
+		before := b.bot().Home.Pin
+		b.must(cause...)
+		if after := b.bot().Home.Pin; before != "mike" || after != "" {
+			t.Errorf("%s: the pin was %q, and is %q", name, before, after)
+		}
+	}
+}
+
+func TestPartsWithFilesLeaveANodeThatCannotStartOne(t *testing.T) {
+	b := newPartsBench(t, "3", "", deploysWithFiles)
+	b.wantActive(placeOfCopy, "joe joe joe")
+	b.must(b.claim(joe, 11, ""))
+	b.must(b.writes(ToFiles, firstFiles)...)
+	b.must(b.takeover("mike"))
+	b.eachCopy(func(c *Consumer, cp Copy) {
+		if cp.Node == joe {
+			b.must(&UpdateCopy{ConsumerRef: ConsumerRef{testBot, c.Name}, ID: cp.ID, State: CopyGone})
+		}
+	})
+	part := b.bot().workerParts()[1]
+	failure := crash(part.inState(CopyStarting).ID, true)
+	failure.Consumer = part.Name
+	b.must(failure)
+	b.wantActive(placeOfCopy, "joe joe joe")
 }

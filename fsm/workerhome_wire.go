@@ -3,15 +3,15 @@ package fsm
 import "slices"
 
 func (h *Home) isZero() bool {
-	hasMoved := h.IsReturning || h.Returns != RecentMoves{} || len(h.FailedMoves) > 0
-	return !hasMoved && h.Port == Port{} && h.ranWellOn == "" && h.earlyCrashes == 0
+	hasMoved := h.IsReturning || h.Returns != RecentMoves{} || len(h.failedMoves) > 0
+	return !hasMoved && h.Pin == "" && h.Port == Port{} && h.ranWell == run{} && h.earlyCrashes == 0
 }
 
 func (h *Home) encode(w *writer) {
 	w.bool(h.IsReturning)
 	h.Returns.encode(w)
-	w.uint(uint64(len(h.FailedMoves)))
-	for _, f := range h.FailedMoves {
+	w.uint(uint64(len(h.failedMoves)))
+	for _, f := range h.failedMoves {
 		w.ref(f.Node)
 		w.uint(f.Supervisor)
 		w.uint(f.Release)
@@ -20,7 +20,9 @@ func (h *Home) encode(w *writer) {
 	w.uint(h.Port.Copy)
 	w.uint(h.Port.Number)
 	w.string(h.Port.Node)
-	w.string(h.ranWellOn)
+	w.string(h.Pin)
+	w.string(h.ranWell.node)
+	w.uint(h.ranWell.release)
 	w.uint(h.earlyCrashes)
 }
 
@@ -29,10 +31,11 @@ func (h *Home) decode(r *reader) {
 	h.Returns.decode(r)
 	for range r.count(1) {
 		failed := FailedMove{Node: r.ref(), Supervisor: r.uint(), Release: r.uint(), Why: r.string()}
-		h.FailedMoves = append(h.FailedMoves, failed)
+		h.failedMoves = append(h.failedMoves, failed)
 	}
 	h.Port = Port{Copy: r.uint(), Number: r.uint(), Node: r.string()}
-	h.ranWellOn = r.string()
+	h.Pin = r.string()
+	h.ranWell = run{node: r.string(), release: r.uint()}
 	h.earlyCrashes = r.uint()
 }
 

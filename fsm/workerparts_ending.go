@@ -26,3 +26,8 @@ func (cs *consumers) AnyPartDrains() bool {
 	drains := func(cp *Copy) bool { return cp.State == CopyDraining && !isChild(cp) }
 	return slices.ContainsFunc(cs.workerParts(), func(part *Consumer) bool { return part.find(drains) != nil })
 }
+
+// AllPartsEnd is WholeWorkerEnds, and is also true while the parts end in order to move to another node together.
+func (s *State) AllPartsEnd(b *Bot) bool {
+	return b.WholeWorkerEnds() || (b.HasParts() && newReconciler(s, b, b.mainConsumer()).partsMoveWithFiles())
+}

@@ -26,7 +26,7 @@ func (x reconciler) takeRound() {
 	x.b.dropOrphans()
 	x.b.dropLapsedSources()
 	x.b.followInstalls(x.Consumer) // it waits for the nodes that still have copies
-	x.endNeedlessReturn()
+	x.endNeedlessMoves()
 	x.roll()
 	x.rebalance()
 	x.stepAll()

@@ -14,12 +14,12 @@ func describeHome(s *fsm.State, b *fsm.Bot, active *fsm.Copy) api.WorkerHome {
 	home := api.WorkerHome{
 		Failback:    b.Config.Failback && s.Allows(fsm.KindReturnWorker),
 		IsReturning: b.Home.IsReturning,
-		Pin:         s.WorkerPin(b),
+		Pin:         b.Home.Pin,
 	}
 	if placement, _ := fsm.ParsePlacement(b.Config.Placement); len(placement.Prefer) > 0 {
 		home.Nodes = placement.Prefer[0]
 	}
-	for _, failed := range b.Home.FailedMoves {
+	for _, failed := range b.FailedMoves() {
 		if home.FailedMoves == nil {
 			home.FailedMoves = make(map[string]string)
 		}
@@ -67,7 +67,7 @@ func (f *finder) workerAway(w *api.Worker, homes []string) {
 	for _, id := range homes {
 		if why, hasFailed := w.Home.FailedMoves[id]; hasFailed {
 			f.add("worker_home_failed", hintWorkerOutput+"; fix the cause on "+id+", then run `botnode restart`",
-				"%s; it has failed to start on %s", message, why)
+				"%s; it has failed on %s", message, why)
 			return
 		}
 	}

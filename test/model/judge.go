@@ -308,6 +308,13 @@ func (s *Sim) misplaced(st *fsm.State, b *fsm.Bot, sh *fsm.Shard) string {
 		}
 		return ""
 	}
+	if worker, follows := st.FollowsWorker(); follows && worker.ID != s.knobs.Unplugged {
+		if n, _ := st.Node(worker.ID); n.Weight > 0 && sh.Owner != worker {
+			return "it has not followed the worker to " + worker.ID
+		} else if n.Weight > 0 {
+			return ""
+		}
+	}
 	where, err := fsm.ParsePlacement(b.Config.Placement)
 	if err != nil {
 		return err.Error()

@@ -14,6 +14,7 @@ func (n *node) establish(term uint64) {
 	n.leadTerm = term
 	n.lead.Stable = time.Second
 	n.lead.Self = n.ref
+	n.lead.Term = term
 	n.lead.Permits = &n.permits
 	if n.s.knobs.Await {
 		n.lead.Await = []string{"c"}

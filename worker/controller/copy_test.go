@@ -63,6 +63,7 @@ func TestNextCopyRunsWhatACrashHasLeft(t *testing.T) {
 			p.finish(p.beginMessage())
 			unread := b.say()
 			p.crash("")
+			b.must(&fsm.Drain{ID: "joe", On: true}) // the next copy is to know only what the state does
 			left := []uint64{unread}
 			if r.reruns {
 				left = []uint64{interrupted, unread}

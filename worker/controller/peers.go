@@ -24,9 +24,9 @@ func (c *Copy) tellPeers(ctx context.Context, conn *link.Conn) {
 			switch b := s.Bot(c.ref.Bot); {
 			case b == nil:
 			case c.worker.Shards.IsZero():
-				now = c.peersOfManager(b, told == nil)
+				now = c.peersOfManager(s, b, told == nil)
 			default:
-				now = c.peersOfChild(b)
+				now = c.peersOfChild(s, b)
 			}
 		})
 		if now != nil && (told == nil || !haveSamePeers(now, told)) {
@@ -51,10 +51,10 @@ func haveSamePeers(a, b *link.Message) bool {
 
 // peersOfManager lists a manager's children. It returns nil for a manager that doesn't serve, which must neither start
 // children nor learn of their ends. But one that has only just served needs a first list for its children's last calls.
-func (c *Copy) peersOfManager(b *fsm.Bot, isFirst bool) *link.Message {
+func (c *Copy) peersOfManager(s *fsm.State, b *fsm.Bot, isFirst bool) *link.Message {
 	main, _ := b.Consumer(fsm.WorkerConsumer)
 	me, _ := main.Copy(c.id)
-	workerEnds := b.WholeWorkerEnds()
+	workerEnds := s.AllPartsEnd(b)
 	staysForCalls := workerEnds && me.State > fsm.CopyActive
 	if me.State != fsm.CopyActive && (!isFirst || !staysForCalls) {
 		return nil
@@ -70,10 +70,10 @@ func (c *Copy) peersOfManager(b *fsm.Bot, isFirst bool) *link.Message {
 
 // peersOfChild lists a child's manager. If the whole worker ends, no process that is missing comes back before this one
 // has finished its events, so the child is told not to wait for any.
-func (c *Copy) peersOfChild(b *fsm.Bot) *link.Message {
+func (c *Copy) peersOfChild(s *fsm.State, b *fsm.Bot) *link.Message {
 	main, _ := b.Consumer(fsm.WorkerConsumer)
 	// Ranges may have taken the parts' names, so that the parts go on. But no manager comes for this process.
-	workerEnds := b.WholeWorkerEnds() || !b.SpreadsManager()
+	workerEnds := s.AllPartsEnd(b) || !b.SpreadsManager()
 	m := &link.Message{Op: link.OpPeers}
 	if manager := managerOf(&main, workerEnds); manager != 0 {
 		m.Peers = []link.Peer{{Copy: manager}}
