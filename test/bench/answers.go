@@ -64,6 +64,10 @@ func (c *cluster) commandWaits(ctx context.Context, d time.Duration) (waits, err
 	if err := errors.Join(c.sim.RunLoad(ctx, load), others.Stop()); err != nil {
 		return waits{}, err
 	}
+	return c.commandWaitsSince(ctx, begun)
+}
+
+func (c *cluster) commandWaitsSince(ctx context.Context, begun time.Time) (waits, error) {
 	// Discord accepts no answer after 3 s, so an answer that isn't there soon after that never comes.
 	led := c.sim.Ledger()
 	_ = c.until(ctx, 5*time.Second, func() bool { return led.SummarySince(begun).Interactions.Unanswered == 0 })

@@ -43,6 +43,8 @@ type program struct {
 	wrapper []string
 	// apart gives each node a host of its own, in a network that can be slowed and cut.
 	apart bool
+	// hasHomes gives each node an empty working directory of its own, in place of dir.
+	hasHomes bool
 }
 
 // Settings of all clusters.
@@ -129,6 +131,11 @@ func (c *cluster) add(ctx context.Context, id string, what program) error {
 	o.Path = args[0]
 	o.Args = args[1:]
 	o.Dir = what.dir
+	if what.hasHomes {
+		if o.Dir, err = os.MkdirTemp(c.dir, "home-"); err != nil {
+			return err
+		}
+	}
 	o.Log = p.dir + ".log"
 	o.Env = slices.Concat(os.Environ(), c.discordEnv(), []string{"BOTNODE_TOKEN=" + c.sim.Token()}, what.env)
 	if err := p.start(); err != nil {
@@ -225,16 +232,28 @@ type status struct {
 	Nodes  []struct{ ID string }
 	Bots   []struct {
 		Unacked int
-		Worker  *struct {
-			State         string
-			Crashes, Lost int
-		}
+		Worker  *workerStatus
 	}
 	Shards []struct {
 		ID    int
 		Owner string
 		Seq   int64
 	}
+}
+
+type workerStatus struct {
+	State, Node                            string
+	Crashes, Lost, Unfinished, Interrupted int
+}
+
+// workerStatus returns what the first node that answers says of the worker.
+func (c *cluster) workerStatus() workerStatus {
+	for _, p := range c.nodes {
+		if bots := c.status(p).Bots; len(bots) > 0 && bots[0].Worker != nil {
+			return *bots[0].Worker
+		}
+	}
+	return workerStatus{}
 }
 
 func (c *cluster) status(p *proc) (st status) {

@@ -1,10 +1,10 @@
 // The ordinary bot in discord.js, the same as bot/ordinary.go: four listeners of messages that mostly find nothing to
-// do, one each for edits, deletions and reactions, and the command /hello. discord.js is taken from the working
-// directory, which is that of the client tests' bot. Its own limit of 50 requests a second is off, as for a bot that
-// Discord allows more.
+// do, one each for edits, deletions and reactions, and the command /hello. Only this one has /save. discord.js is that
+// of the client tests. Its own limit of 50 requests a second is off, as for a bot that Discord allows more.
+import { writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 
-const { Client, GatewayIntentBits } = createRequire(`${process.cwd()}/`)('discord.js');
+const { Client, GatewayIntentBits } = createRequire(new URL('../clients/discordjs/', import.meta.url))('discord.js');
 const { API, TOKEN, INTENTS } = process.env;
 
 // A channel, a message and a user that the load never names.
@@ -39,7 +39,9 @@ client.on('messageReactionAdd', async (r) => {
   if (r.message.id === watched) await r.message.reply('Thanks for your vote.');
 });
 client.on('interactionCreate', async (i) => {
-  if (i.isChatInputCommand() && i.commandName === 'hello') await i.reply('pong');
+  if (!i.isChatInputCommand()) return;
+  if (i.commandName === 'save') writeFileSync('saved.json', JSON.stringify({ last: i.id }));
+  await i.reply('pong');
 });
 // Discord refuses an answer that is late; the ledger counts that, and the bot goes on.
 process.on('unhandledRejection', () => {});

@@ -46,11 +46,15 @@ func (l library) program(ctx context.Context) (testproc.Options, error) {
 		bin, err := build(ctx, dir, ".")
 		return testproc.Options{Path: bin}, err
 	}
-	if err := prepare(ctx, dir, "npm", "ci", "--no-audit", "--no-fund", "--loglevel=error"); err != nil {
+	node, err := exec.LookPath("node")
+	if err != nil {
+		return testproc.Options{}, fmt.Errorf("node is %w", errMissing)
+	}
+	if err := prepare(ctx, ".", "test/clients/install"); err != nil {
 		return testproc.Options{}, err
 	}
-	node, err := exec.LookPath("node")
-	return testproc.Options{Path: node, Args: []string{"../../bench/discordjs.mjs"}, Dir: dir}, err
+	script, err := filepath.Abs("test/bench/discordjs.mjs")
+	return testproc.Options{Path: node, Args: []string{script}, Dir: dir}, err
 }
 
 // alone starts a simulated Discord and one process of a library's bot, and waits

@@ -4,7 +4,7 @@
 // root: it builds the programs, and runs real nodes against the simulator. Other libraries are measured beside them, as
 // one process each that nothing replicates: discord.js where Node.js is, discordgo and disgo.
 //
-//	go run ./test/bench               # all that has a goal: the first four sections of docs/benchmarks.md
+//	go run ./test/bench               # all that has a goal: the first five sections of docs/benchmarks.md
 //	go run ./test/bench -only rates -sides three,discord.js -rates 200,2000 -bot OLD,NEW -profile DIR
 //
 // Figures of a shared machine are noisy: compare ratios of one run.
@@ -29,7 +29,7 @@ func main() { os.Exit(run()) }
 
 // goalParts make the tables of goals, and otherParts are the rest of what can be measured.
 var (
-	goalParts  = "ordinary,handlers,slow,silence,kill,restart," + testParts()
+	goalParts  = "ordinary,handlers,slow,silence,kill,restart,worker-cpu,worker-failover," + testParts()
 	otherParts = "rates,scale,cycles,firehose,kv,timers,memory,sizes,arrival,cache,snapshot,proxy"
 )
 
@@ -96,7 +96,7 @@ type part struct {
 }
 
 // parts returns those that were asked for.
-func (o options) parts(ctx context.Context, g *goals, tests *testGoals, t *table) []part {
+func (o options) parts(ctx context.Context, g *goals, w *workerGoals, tests *testGoals, t *table) []part {
 	all := []part{
 		{"ordinary", func() error { return g.ordinary(ctx, o.span) }},
 		{"slow", func() error { return g.slow(ctx, o.span) }},
@@ -104,6 +104,8 @@ func (o options) parts(ctx context.Context, g *goals, tests *testGoals, t *table
 		{"silence", func() error { return g.silence(ctx) }},
 		{"kill", func() error { return g.kill(ctx) }},
 		{"restart", func() error { return g.restart(ctx) }},
+		{"worker-cpu", func() error { return w.cpu(ctx, o.span) }},
+		{"worker-failover", func() error { return w.failover(ctx) }},
 		{"rates", func() error { return rates(ctx, o.sides, o.traffic, o.span) }},
 		{"scale", func() error { return scale(ctx, t, o.sides, o.traffic[0], o.span) }},
 		{"cycles", func() error { return cycles(ctx, t, o.traffic[0], 2) }},
@@ -140,9 +142,10 @@ func run() (code int) {
 
 	fmt.Fprintf(os.Stderr, "%s, %d CPUs, %s\n", runtime.Version(), runtime.NumCPU(), runtime.GOARCH)
 	g := &goals{sides: map[string]*figures{}}
+	w := &workerGoals{}
 	tests := &testGoals{}
 	t := &table{}
-	for _, p := range o.parts(ctx, g, tests, t) {
+	for _, p := range o.parts(ctx, g, w, tests, t) {
 		begun := time.Now()
 		fmt.Fprintln(os.Stderr, p.name)
 		switch err := p.run(); {
@@ -158,6 +161,7 @@ func run() (code int) {
 		}
 	}
 	g.print(os.Stdout)
+	w.print(os.Stdout)
 	tests.print(os.Stdout)
 	t.print(os.Stdout)
 	return code

@@ -64,8 +64,8 @@ func (g *goals) ordinary(ctx context.Context, d time.Duration) (failed error) {
 	}
 	g.addCPU(threeNodes, "three nodes", map[traffic]float64{calm: 1.8, busy: 1.5})
 	g.addCPU(oneNode, "one node", map[traffic]float64{calm: 0.9, busy: 0.9})
-	g.addCPU(withWorker, "three nodes and a discord.js worker", map[traffic]float64{calm: 2, busy: 2})
-	g.addCPU(oneWithWorker, "one node and its discord.js worker", map[traffic]float64{calm: 1.2, busy: 1.2})
+	g.addCPU(withWorker, "three nodes and a discord.js worker", nil) // workerGoals has the goals of these two
+	g.addCPU(oneWithWorker, "one node and its discord.js worker", nil)
 	g.addSwitches(threeNodes, "three nodes")
 	g.addSwitches(withWorker, "three nodes with a worker")
 	g.addDisk()

@@ -91,15 +91,22 @@ func cpuOf(pid int) time.Duration {
 
 // cpuBelow returns the CPU time of the processes that one has started and that still run, such as a node's worker.
 func cpuBelow(pid int) (total time.Duration) {
+	for _, below := range descendantsOf(pid) {
+		total += cpuOf(below)
+	}
+	return total
+}
+
+func descendantsOf(pid int) (all []int) {
 	lists, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/children", pid)) // the pattern is valid
 	for _, list := range lists {
 		children, _ := os.ReadFile(list) // a thread may have ended
 		for field := range strings.FieldsSeq(string(children)) {
 			child, _ := strconv.Atoi(field)
-			total += cpuOf(child) + cpuBelow(child)
+			all = append(append(all, child), descendantsOf(child)...)
 		}
 	}
-	return total
+	return all
 }
 
 // counter returns a number of one of the process's files in /proc (proc(5)), or 0.

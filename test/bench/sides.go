@@ -124,13 +124,7 @@ func (c *cluster) warm(ctx context.Context) (*cluster, error) {
 		return c.library || !slices.ContainsFunc(c.nodes, func(p *proc) bool { return !c.caughtUp(p) })
 	}
 	// A worker gets no event from before its first login.
-	workerServes := func() bool {
-		if !c.hasWorker {
-			return true
-		}
-		bots := c.status(c.nodes[0]).Bots
-		return len(bots) > 0 && bots[0].Worker != nil && bots[0].Worker.State == "active"
-	}
+	workerServes := func() bool { return !c.hasWorker || c.workerStatus().State == "active" }
 	for _, step := range []func() error{
 		func() error { return c.until(ctx, longestLoad, cached) },
 		func() error { return c.until(ctx, longestLoad, workerServes) },
