@@ -47,6 +47,7 @@ type node struct {
 	*testcluster.Node
 	clock, token string        // paths of the file that shifts its clock, and of the file with its join token
 	disk         *disklab.Disk // nil if the node uses the machine's own disk
+	isBlocked    atomic.Bool   // Discord refuses its address
 	client       *api.Client
 	deployer     *api.Client          // with the right to deploy; nil without a worker
 	life         atomic.Pointer[life] // its newest process
