@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/testcluster"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -170,6 +171,7 @@ func usePort(x *botRun) int {
 	machine := testcluster.Discord
 	if x.node != nil {
 		machine = x.Nodes["joe"].Machine
+		x.node.awaitWorker("the status knows the port", func(w api.Worker) bool { return w.Home.Port == 8080 })
 	}
 	if x.node != nil && slices.Contains(x.node.setup.flags, workerOverlap) {
 		x.Must(x.node.says("the program listens on port 8080", "worker", "status"))

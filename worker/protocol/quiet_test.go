@@ -124,3 +124,32 @@ func TestRestartWaitsAMomentForTheCollectorOfANewMenu(t *testing.T) {
 		t.Errorf("the restart has waited %v", waited)
 	}
 }
+
+func TestEachReturnHomeWaitsForAQuietMoment(t *testing.T) {
+	home := fsm.NodeRef{ID: "home", Inc: 1}
+	for _, overlap := range []bool{false, true} {
+		settings := link.Settings{QuietTimeoutMS: 120_000, Overlap: overlap}
+		r := newConfiguredRig(`{"placement":"prefer:home","failback":true}`, settings)
+		c := r.serve()
+		r.apply(&fsm.Up{Node: home})
+		r.apply(&fsm.Offer{ConsumerRef: rigWorker, Copy: fsm.Copy{ID: 999, Node: home, Supervisor: 999}})
+		beginReturn := func() {
+			c.Handle(nil, link.Message{Op: link.OpUsed})
+			r.apply(&fsm.ReturnWorker{Bot: rigWorker.Bot, Returns: fsm.RecentMoves{To: home}})
+			r.run(QuietAfter - time.Second)
+			if r.worker().Quiet.For == "" {
+				t.Fatalf("overlap %v: the return doesn't wait: %+v", overlap, r.worker())
+			}
+		}
+		beginReturn()
+		r.apply(&fsm.Drain{ID: home.ID, On: true})
+		r.run(2 * time.Minute) // the limit of the first wait passes
+		r.apply(&fsm.Drain{ID: home.ID})
+		beginReturn()
+		r.run(5 * time.Second)
+		worker := r.worker()
+		if next, _ := worker.Copy(999); next.State != fsm.CopyStarting && len(r.stops) == 0 {
+			t.Errorf("overlap %v: the return doesn't begin: %+v", overlap, worker)
+		}
+	}
+}
