@@ -100,6 +100,7 @@ func virtualOptions(t *testing.T, seed uint64, length time.Duration) options {
 	o.worker = seed%3 == 0 || o.parts
 	o.reruns = o.worker && seed%7 < 2
 	o.replaysAll = o.worker && seed%17 >= 12
+	o.follows = o.worker && seed%2 == 0
 	o.http2 = seed%5 < 2
 	return o
 }
@@ -120,6 +121,7 @@ func realOptions(t *testing.T, seed uint64, length time.Duration) options {
 	o.spread = false
 	o.reruns = false
 	o.replaysAll = false
+	o.follows = false
 	var err error
 	if o.bin, err = built(); err != nil {
 		t.Fatal(err)

@@ -80,7 +80,8 @@ func (r *run) judge(ctx context.Context) {
 	if err != nil {
 		r.violate("the cluster has not healed: %v", err)
 	}
-	if r.o.parts && len(r.restorations()) > 0 { // a restore brings back its backup's drain, which keeps parts away
+	// A restore brings back its backup's drain, which keeps the worker away from that node.
+	if (r.o.parts || r.o.follows) && len(r.restorations()) > 0 {
 		for _, n := range r.cluster.nodes {
 			r.undrain(n)
 		}
@@ -124,6 +125,7 @@ func (r *run) judge(ctx context.Context) {
 		r.commands.judge(r.commands.storedEffects(ctx))
 	}
 	r.liveness()
+	r.judgePlaces(ctx)
 	r.sessions()
 	r.gaps(ctx)
 	r.logs()

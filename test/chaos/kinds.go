@@ -28,6 +28,7 @@ type kind struct {
 	ofWorker    bool // it needs a worker, and touches nothing else
 	ofParts     bool // it needs a worker with parts
 	ofWhole     bool // it needs a worker without parts
+	ofHome      bool // it needs a worker with a home node
 	idles       bool // nobody uses the cluster meanwhile
 	lasts       bool // it goes on beside the faults that follow it, at most until the run's end
 	// then lists groups of kinds. One fault of each group follows this fault within moments. A random schedule would
@@ -104,6 +105,8 @@ var kinds = []kind{
 	{name: "dc-outage", weight: 2, least: second, most: 150 * second, begin: atDiscord("outage")},
 	{name: "dc-new-session", weight: 2, renews: true, begin: newSession},
 	{name: "dc-close-anew", weight: 2, renews: true, begin: closeAnew},
+	{name: "dc-block-bot", weight: 4, least: 5 * second, most: 40 * second, network: true, begin: blocked(workersNode)},
+	{name: "dc-block-leader", weight: 2, least: 5 * second, most: 40 * second, network: true, begin: blocked(leader)},
 	{name: "rest-error", weight: 3, begin: atDiscord("rest_error")},
 	{name: "rest-cut", weight: 2, begin: atDiscord("rest_cut")},
 	{name: "rest-429", weight: 2, begin: atDiscord("rest_429")},
@@ -131,6 +134,13 @@ var kinds = []kind{
 
 	{name: "idle", weight: 5, least: 5 * second, most: 100 * second, idles: true, begin: idle},
 
+	{name: "kill-home", weight: 16, most: 8 * second, ofHome: true, begin: kill(home)},
+	{
+		name: "net-home", weight: 10, least: 2 * second, most: 15 * second, ofHome: true, network: true,
+		begin: isolate(home),
+	},
+	{name: "kill-home-breaks", weight: 6, most: 3 * second, ofHome: true, begin: breakHome},
+	{name: "worker-takeover", weight: 10, most: 8 * second, ofWorker: true, ofHome: true, begin: takeOver},
 	{name: "worker-kill", weight: 16, most: 3 * second, ofWorker: true, ofWhole: true, begin: killWorker},
 	{name: "worker-restart", weight: 8, most: 3 * second, ofWorker: true, begin: restartWorker},
 	{name: "worker-deploy", weight: 14, most: 3 * second, ofWorker: true, begin: deploy(codeWorks)},

@@ -142,7 +142,8 @@ func (o options) has(k *kind) bool {
 	lacksClocks := k.clock && !canShiftClocks
 	lacksProcesses := k.pauses && o.virtual
 	lacksWorker := (k.ofWorker && !o.worker) || (k.ofParts && !o.parts) || (k.ofWhole && o.parts)
-	lacksAnything := lacksNetwork || lacksDisks || lacksClocks || lacksProcesses || lacksWorker
+	lacksHome := k.ofHome && !o.hasHome()
+	lacksAnything := lacksNetwork || lacksDisks || lacksClocks || lacksProcesses || lacksWorker || lacksHome
 	return !lacksAnything && o.nodes >= k.nodes
 }
 

@@ -44,6 +44,7 @@ type options struct {
 	spread        bool          // it begins with worker_parts=manager
 	reruns        bool          // the worker has --worker-reruns crash, and not the default
 	replaysAll    bool          // the worker has worker_replay=all, and not the default
+	follows       bool          // shards and leadership follow the worker, which has a home node unless it has parts
 	http2         bool          // Discord speaks HTTP/2 over TLS, and compresses its answers
 	idleTime      time.Duration // of the schedule, which comes on top of length
 	nonceOff      bool          // Discord forgets nonces: a planted fault that must be found
@@ -93,6 +94,8 @@ type run struct {
 	generation atomic.Int64
 	// restoring is set while a node may have a restored state that no majority has.
 	restoring atomic.Bool
+	// brokenFolder is the name of a working directory in which the worker fails at its start.
+	brokenFolder atomic.Pointer[string]
 	// idlers counts the faults during which nobody uses the cluster.
 	idlers atomic.Int32
 
@@ -233,6 +236,7 @@ func begin(t *testing.T, o options) *run {
 	}
 	if o.worker {
 		r.communities = []*community{newCommunity(r, 0), newCommunity(r, 1)}
+		r.placeWorker()
 		r.deployFirst(t)
 	}
 	if o.soak {
@@ -240,7 +244,8 @@ func begin(t *testing.T, o options) *run {
 	}
 	wait.For(t, "the bot keeps time", func() error { return r.keepsTime(t.Context()) })
 	wait.For(t, "the cluster is well", func() error { return r.healthy(t.Context()) })
-	if o.virtual { // there the wait costs little. Without it, followers would run no handler before the first fault
+	// On the virtual clock this wait costs little. Without it, followers would run no handler before the first fault.
+	if o.virtual && !o.follows {
 		wait.For(t, "the shards are spread", func() error { return r.spread(t.Context()) })
 	}
 	return r
@@ -369,7 +374,10 @@ var errNotWell = errors.New("not well")
 func served(st api.Status, o options) error {
 	// The status remembers a worker's crashes for five minutes, and says which deploy has failed until the next one.
 	isOnlyOfThePast := !slices.ContainsFunc(st.Problems, func(p api.Problem) bool {
-		return !slices.Contains([]string{"worker_crashing", "worker_deploy_failed", "worker_rolled_back"}, p.Code)
+		return !slices.Contains([]string{
+			"worker_crashing", "worker_deploy_failed", "worker_rolled_back",
+			"worker_away", "worker_home_failed", // judgePlaces sees to these
+		}, p.Code)
 	})
 	hasOnlyPastWorkerProblems := o.worker && isOnlyOfThePast
 	isWell := st.Health == "ok" || hasOnlyPastWorkerProblems

@@ -67,6 +67,9 @@ func (w *workerBooks) script(process *testworker.Process) {
 	}
 	rng := rand.New(rand.NewPCG(w.r.o.seed, w.launches.Add(1)-1))
 	p.Sleep(between(rng, 50*time.Millisecond, 800*time.Millisecond))
+	if w.r.isOnBrokenHome(process) {
+		p.Exit(1)
+	}
 	p.Do(p.load)
 	if p.code == codeExits {
 		p.Exit(1)
