@@ -27,7 +27,9 @@ func TestBotLeavesAMachineWithoutDiscord(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := newCluster(newSite(t, 4), setup{command: discordJS.command(t)})
+			// In the site's folder, the record of its calls would count as data that the bot mustn't leave behind.
+			command := discordJS.command(t)
+			c := newCluster(newSite(t, 4), setup{command: command, homes: true, copied: command[1:]})
 			c.serving()
 			l := c.numbered(2, "echo")
 			l.served(0)
