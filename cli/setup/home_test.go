@@ -105,14 +105,15 @@ func TestLocalAddresses(t *testing.T) {
 	for value := range strings.SplitSeq("redis://localhost|LOCALHOST|localhost:2333|127.0.1.1|::1|http://[::1]:80/|"+
 		"mysql://me:pw@127.0.0.1:3306/bot|host=localhost dbname=bot|Server=localhost;Uid=me|db:1,localhost:2|"+
 		"unix:///tmp/redis|redis+unix://me@/tmp/r|/tmp/mysql.sock|mysql://me@/bot?socket=/tmp/m.sock&a=b|"+
-		"/var/run/postgresql|postgresql+asyncpg://me@/bot|postgres:///bot|mongodb://%2Ftmp%2Fm.sock/bot|redis://:pw@:6379",
-		"|") {
+		"/var/run/postgresql|postgresql+asyncpg://me@/bot|postgres:///bot|mongodb://%2Ftmp%2Fm.sock/bot|"+
+		"redis://:pw@:6379", "|") {
 		if !localAddress.MatchString(value) {
 			t.Errorf("%s isn't taken for a local address", value)
 		}
 	}
-	for value := range strings.SplitSeq("|0.0.0.0|10.127.0.0|redis://localhost.example.com|https://example.com/localhost|"+
-		"sqlite:///bot.db|postgres://me@db/bot|http://[fd00::1]/|wss://web.socket/|/srv/run/x|unix|127.5", "|") {
+	for value := range strings.SplitSeq("|0.0.0.0|10.127.0.0|redis://localhost.example.com|"+
+		"https://example.com/localhost|sqlite:///bot.db|postgres://me@db/bot|"+
+		"http://[fd00::1]/|wss://web.socket/|/srv/run/x|unix|127.5", "|") {
 		if localAddress.MatchString(value) {
 			t.Errorf("%s is taken for a local address", value)
 		}
@@ -128,7 +129,8 @@ func TestThePlanWarnsOfLocalAddresses(t *testing.T) {
 		changes               []change
 		texts                 []string
 	}{
-		{"three hosts", "", "a b c", []change{inFile, from("b:bot")}, []string{" in DB. ", "name only b", "away from b"}},
+		{"three hosts", "", "a b c", []change{inFile, from("b:bot")},
+			[]string{" in DB. ", "name only b", "away from b"}},
 		{"pm2 goes over .env", "", "a b c", []change{inFile, inPM2}, []string{" in Q. "}},
 		{"no such value", "", "a b c", nil, nil},
 		{"one host", "", "a", []change{inFile}, nil},

@@ -103,14 +103,14 @@ func (p *planner) warnOfLocalAddresses() {
 func (f *facts) choicesOfOneHost() []string {
 	home := f.plannedHome()
 	if home == nil {
-		return []string{"make its host the bot's home, with `botnode config set placement=prefer:NODE failback=true`; " +
+		return []string{"make its host the bot's home: `botnode config set placement=prefer:NODE failback=true`; " +
 			"what needs it fails while the bot is away from there"}
 	}
 	host := home.host.String()
 	if f.leavesItsHost() {
 		return []string{"first move it to " + host + "; what needs it fails while the bot is away from there"}
 	}
-	choices := []string{"keep it on " + host + ", and accept that what needs it fails while the bot is away from " + host}
+	choices := []string{"keep it on " + host + "; what needs it fails while the bot is away from " + host}
 	if len(f.members()) < 2 {
 		choices = append(choices, "name only "+host+", so that the bot never runs elsewhere")
 	}

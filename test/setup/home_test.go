@@ -50,7 +50,8 @@ func (s *site) comesTo(nodes ...string) *sshlab.Machine {
 		<-command.Done()
 		w = api.Worker{}
 		err := json.Unmarshal([]byte(command.Log()), &w)
-		return wait.That(w.State == api.WorkerActive && slices.Contains(nodes, w.Node), "%s on %s, %v", w.State, w.Node, err)
+		isThere := w.State == api.WorkerActive && slices.Contains(nodes, w.Node)
+		return wait.That(isThere, "%s on %s, %v", w.State, w.Node, err)
 	})
 	return s.Servers[w.Node[0]-'a']
 }
@@ -111,7 +112,8 @@ func TestABotWithAPortReturnsHomeAfterAReboot(t *testing.T) {
 
 // startRedis gives a server a Redis in which the bot has counted to n.
 func (s *site) startRedis(m *sshlab.Machine, n int) {
-	const unit = "[Service]\nType=notify\nExecStart=" + redisServer + " --supervised systemd --dir /srv --bind 127.0.0.1"
+	const unit = "[Service]\nType=notify\nExecStart=" + redisServer +
+		" --supervised systemd --dir /srv --bind 127.0.0.1"
 	s.on(m, fmt.Sprintf("echo '%s' >/etc/systemd/system/redis.service; systemctl daemon-reload; "+
 		"systemctl start redis; redis-cli set calls %d", unit, n))
 }
@@ -129,7 +131,8 @@ func TestABotStartsBesideItsRedis(t *testing.T) {
 	a, b, c := s.Servers[0], s.Servers[1], s.Servers[2]
 	const slowOnB = `--install '[ $(uname -n) != b ] || sleep 5' `
 	out := s.run(0, s.firstSetup(slowOnB+"--from guest@b:bot "+three+python), "make admin@b the bot's home",
-		"unix socket in REDIS_URL", "botnode env set", "run one on each host", "keep it on admin@b", "name only admin@b")
+		"unix socket in REDIS_URL", "botnode env set", "run one on each host",
+		"keep it on admin@b", "name only admin@b")
 	if strings.Contains(out, "redis://") {
 		t.Error("the plan shows a value")
 	}
