@@ -93,7 +93,7 @@ func (s *State) extensions() []extension {
 		{extensionHeartbeats, s.anyHeartbeat(), s.encodeHeartbeats, s.decodeHeartbeats},
 		{extensionAutoRestarts, s.anyAutoRestart(), s.encodeAutoRestarts, s.decodeAutoRestarts},
 		{extensionSuperseded, s.anySuperseded(), s.encodeSuperseded, s.decodeSuperseded},
-		{extensionLackOfDiscord, s.AnyLacksDiscord(), s.encodeLackOfDiscord, s.decodeLackOfDiscord},
+		{extensionLackOfDiscord, s.anyLacksDiscord(), s.encodeLackOfDiscord, s.decodeLackOfDiscord},
 		{extensionResumeFacts, s.anyResumeFacts(), s.encodeResumeFacts, s.decodeResumeFacts},
 		{extensionHomes, s.anyHome(), s.encodeHomes, s.decodeHomes},
 		{extensionLeadership, s.Leadership != Leadership{}, s.Leadership.encode, s.Leadership.decode},

@@ -52,8 +52,8 @@ func (s *State) NodesWithDiscord() []string {
 	return slices.DeleteFunc(s.Nodes(), func(id string) bool { return !s.nodes[id].Up || s.nodes[id].LacksDiscord })
 }
 
-// AnyLacksDiscord reports whether LacksDiscord is true of some node.
-func (s *State) AnyLacksDiscord() bool {
+// anyLacksDiscord reports whether LacksDiscord is true of some node.
+func (s *State) anyLacksDiscord() bool {
 	return slices.ContainsFunc(sortedValues(s.nodes), func(n *Node) bool { return n.LacksDiscord })
 }
 

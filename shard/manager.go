@@ -246,6 +246,7 @@ func (m *Manager) view(ref fsm.ShardRef) (v protocol.View) {
 			Announced: b.SuccessionRev, Begun: sh.Intents, Owes: sh.Owes, Retired: b.Retired(sh.Key),
 			NoSuccessors: !s.Allows(fsm.KindSuccession), Audience: s.Audience(b, &sh), AwaitsResume: sh.AwaitsResume(),
 			Delay: time.Duration(s.EventDelayMS(b)) * time.Millisecond, Guesses: b.Config.EventDelayMS == nil,
+			MovesAreRefused: b.RefusedMoves.At != "",
 		}
 		v.Permit, v.HasPermit = b.Permit(v.Key)
 	})

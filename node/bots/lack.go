@@ -46,9 +46,13 @@ func (l *lack) succeeded(now time.Time, isNeeded bool) {
 	if l.worksSince.IsZero() {
 		l.worksSince = now
 	}
-	hasPassed := now.Sub(l.worksSince) >= firstProbation<<(2*l.relapses)
+	hasPassed := l.hasWorkedFor(firstProbation<<(2*l.relapses), now)
 	if l.isLacking && (hasPassed || isNeeded) {
 		l.isLacking = false
 		l.endedAt = now
 	}
+}
+
+func (l *lack) hasWorkedFor(d time.Duration, now time.Time) bool {
+	return !l.worksSince.IsZero() && now.Sub(l.worksSince) >= d
 }

@@ -109,9 +109,14 @@ func (w *wayWatcher) succeeded(at time.Time) {
 	w.checkedAt = at
 	b.way.isFailing.Store(false)
 	b.way.fault.Store(nil)
+	// A worker that has had to come here, and works, mustn't be sent away by the rest of a long probation.
+	servesWell := w.lack.isLacking && w.lack.hasWorkedFor(firstProbation, at) && b.runsWorkerHere()
 	b.bots.o.State.View(func(s *fsm.State) {
-		w.otherLacked = s.AnyLacksDiscord() && !s.LacksDiscord(b.bots.o.Self)
-		w.lack.succeeded(at, w.lack.isLacking && b.needsThisNode(s))
+		w.otherLacked = !s.LacksDiscord(b.bots.o.Self) && slices.ContainsFunc(s.Nodes(), func(id string) bool {
+			n, _ := s.Node(id)
+			return n.Up && n.LacksDiscord
+		})
+		w.lack.succeeded(at, servesWell || (w.lack.isLacking && b.needsThisNode(s)))
 	})
 }
 

@@ -257,6 +257,8 @@ type liveNode struct {
 	ref fsm.NodeRef
 	// target means that the node may get shards.
 	target bool
+	// lacksOnlyAPI means that the node would be a target if it reached Discord's API.
+	lacksOnlyAPI bool
 	// up is the node's continuous uptime, as seen by this leader.
 	up        time.Duration
 	weight    uint32

@@ -170,10 +170,10 @@ func (l *Leader) rebalance(now Time, b *fsm.Bot, sh fsm.Shard, where fsm.Placeme
 		minUptime = 0
 		maxMoves = maxRescues
 		rescue = true
+	case b.RefusedMoves.At != "" && from.mayKeepSession(b):
+		return // Discord would probably refuse this move too
 	case !from.target:
 		minUptime = 0 // the owner is draining or shutting down
-	case b.RefusedMoves.At != "":
-		return // Discord would probably refuse this move too
 	case sh.SID == "", b.Next != 0:
 		return // no move without a session, or while the bot is getting more shards
 	case to.ref == l.following.settledOn:

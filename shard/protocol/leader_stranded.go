@@ -192,6 +192,7 @@ func excludeWithoutDiscord(s *fsm.State, live map[string]liveNode) {
 	}
 	for id, n := range live {
 		if hasChoice && s.LacksDiscord(n.ref) {
+			n.lacksOnlyAPI = n.target
 			n.target = false
 			live[id] = n
 		}

@@ -39,6 +39,8 @@ type View struct {
 	Retired   bool   // the bot has other shards now
 	// AwaitsResume says that the session has come from another node, and hasn't been resumed since.
 	AwaitsResume bool
+	// MovesAreRefused says that a planned move was undone, and that no session has changed its node since.
+	MovesAreRefused bool
 	// NoSuccessors says that the cluster's rules are too old for successors. The leader then ends a session that lacks
 	// a configured intent.
 	NoSuccessors bool

@@ -84,7 +84,8 @@ func (o *Owner) abandonSession() {
 
 // Discord may not let a session change its address. After refusalsToReport refusals the new owner tells the leader,
 // which undoes a planned move. If the shard is still here after refusalsToGiveUp, which takes 3 to 7 s with the waits
-// between them, it gets a new session.
+// between them, it gets a new session. That needs an earlier move that was undone, because in an outage Discord closes
+// RESUMEs in the same way, and accepts them later.
 const (
 	refusalsToReport = 3
 	refusalsToGiveUp = 8
@@ -102,5 +103,5 @@ func (o *Owner) recordRefusal(in Closed) bool {
 	if r.refusals >= refusalsToReport {
 		o.emit(ResumeRefused{Epoch: o.conn.epoch})
 	}
-	return r.refusals >= refusalsToGiveUp
+	return r.refusals >= refusalsToGiveUp && o.view.MovesAreRefused
 }

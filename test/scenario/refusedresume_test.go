@@ -68,6 +68,8 @@ func TestShardThatCannotGoBackGetsANewSession(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			run(t, func(t *testing.T) {
 				c := boundToJoe(t, 1)
+				c.Refused("mike", 1, []string{"Discord refuses to resume"}, "shard", "move", "0", "--to", "mike")
+				c.Answers(1)
 				begun := time.Now()
 				leave(c)
 				wait.Until(t, "the shard identifies", func() bool { return len(c.Sim.Ledger().Identifies()) == 2 })
@@ -78,4 +80,16 @@ func TestShardThatCannotGoBackGetsANewSession(t *testing.T) {
 			})
 		})
 	}
+}
+
+// The first refusals may be those of an outage, after which the session still works.
+func TestFirstRefusalsCostNoSession(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := boundToJoe(t, 1)
+		c.Kill9("joe")
+		c.idleFor(30 * time.Second)
+		if s := c.Summary(); s.Identifies != 1 || s.Resumes < 8 {
+			t.Errorf("%+v", s)
+		}
+	})
 }
