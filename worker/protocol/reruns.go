@@ -37,6 +37,7 @@ type rerun struct {
 	stage runStage
 	// askedToConfirm means that the add-on was asked to report when the event begins, at once or in its notes.
 	askedToConfirm bool
+	confirmsAtOnce bool
 	// waitsForUser means that the add-on has last said that a listener has begun to wait for a user.
 	waitsForUser bool
 }
@@ -77,7 +78,8 @@ func (d *delivery) askToConfirm(e *Event, deaths uint32) {
 	// The next events of a backlog wait for this beginning. Without an allowance, a report to the cluster does.
 	isAwaited := e.Again || deaths > 0 || d.pace.isCatchingUp() || !d.rerunPolicy().hasAllowance
 	isNoted := e.stream.link != nil && e.stream.link.notesBegins
-	if isAwaited || !isNoted {
+	e.rerun.confirmsAtOnce = isAwaited || !isNoted
+	if e.rerun.confirmsAtOnce {
 		e.stream.order(orders{Confirm: []uint64{e.Pos}})
 	}
 }

@@ -275,8 +275,8 @@ func (l *lifecycle) giveUp(why string) {
 	if mayBeBlocked := l.now()-l.probe.sentAt >= youngFor; mayBeBlocked {
 		for _, e := range l.events.all {
 			sentBeforePing := e.nextPing <= l.probe.ping
-			// If the add-on was asked to confirm the event's beginning, only its confirmation counts.
-			if e.isRunning() && !e.rerun.askedToConfirm && sentBeforePing {
+			// If the add-on was asked to confirm the event's beginning at once, only its confirmation counts.
+			if e.isRunning() && !e.rerun.confirmsAtOnce && sentBeforePing {
 				e.rerun.raise(runBegun)
 			}
 		}

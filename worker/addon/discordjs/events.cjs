@@ -139,16 +139,15 @@ class RunningEvent {
    * @param {number} [timeoutMs] how long the listeners may take
    */
   run(dispatch, timeoutMs) {
-    if (this.position) {
-      unreported.add(this.position);
-      if (noteBegun(this.position)) scheduleReport();
-    }
+    if (this.position) unreported.add(this.position);
+    const isNoted = this.position && noteBegun(this.position);
     try {
       context.run(this, dispatch);
     } catch (error) {
       this.fail(error);
       Promise.reject(error); // an unhandled rejection, as the error would be without the add-on
     }
+    if (isNoted) scheduleReport(); // only now, so that a listener's own setImmediate comes before the report
     if (!this.#settled && timeoutMs) this.#timer = setTimeout(() => this.#expire(), timeoutMs).unref();
     this.#reportIfSettled();
   }
