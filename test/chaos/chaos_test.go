@@ -226,7 +226,7 @@ func schedule(t *testing.T, o options) []fault {
 
 // TestSearch runs seeds on the virtual clock, on all cores.
 func TestSearch(t *testing.T) {
-	seeds := seeds(3, 25, 83, 99)
+	seeds := seeds(3, 6, 25, 83, 99)
 	results := make([]*result, len(seeds))
 	t.Cleanup(func() {
 		sum := total(t, results)
@@ -234,7 +234,7 @@ func TestSearch(t *testing.T) {
 			return
 		}
 		const actions = "restore interrupt forget leave remove wipe demote deploy idle drop parts " +
-			"stop exec-stop env route call supersede overtake own-change"
+			"stop exec-stop env route call supersede overtake own-change gather"
 		for action := range strings.FieldsSeq(actions) {
 			if sum.actions[action] == 0 {
 				t.Errorf("none of the fixed seeds has the action %q: choose others with -chaos.list", action)
