@@ -38,6 +38,9 @@ func (a shardCommands) takeover() *cobra.Command {
 		}
 		if *release {
 			a.printf("the shards are not pinned any more\n")
+			if before.Home.Pin != "" {
+				a.printf("nor is the worker; `botnode status` says when it returns, if it has a home node\n")
+			}
 			return nil
 		}
 		a.printf("%s has all shards\n", *to)

@@ -238,6 +238,7 @@ func (b *Bot) pinWorker(s *State, to string) {
 	}
 	b.Home.Pin = to
 	if to != "" {
+		b.Home.Returns = RecentMoves{} // the worker doesn't leave because its home keeps failing
 		b.retryFailedMoves()
 	}
 	main.reconcile(s, b)

@@ -7,6 +7,10 @@ type WorkerHome struct {
 	Failback bool     `json:"failback,omitempty"`
 	// IsReturning means that a fail-back has begun, and may be waiting for a quiet moment.
 	IsReturning bool `json:"is_returning,omitempty"`
+	// ReturnWaitMS is the longest time for which a home node has to be fit before a fail-back begins. Unfit says why a
+	// home node that is up isn't fit, or is "".
+	ReturnWaitMS int64  `json:"return_wait_ms,omitempty"`
+	Unfit        string `json:"unfit,omitempty"`
 	// Pin is the node of `botnode takeover`, or "".
 	Pin string `json:"pin,omitempty"`
 	// FailedMoves says, by node, how the program has failed to start after a move to that node.

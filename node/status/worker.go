@@ -147,7 +147,7 @@ func describeWorker(s *fsm.State, b *fsm.Bot, c *fsm.Consumer, now time.Time) *a
 		Interrupted: b.Interrupted, Superseded: b.Superseded,
 	}
 	active, hasActive := c.Active()
-	w.Home = describeHome(s, b, &active)
+	w.Home = describeHome(s, b, &active, now)
 	if hasActive {
 		w.Node = active.Node.ID
 		w.Where = active.Where

@@ -4,13 +4,15 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/shard/protocol"
 )
 
 // describeHome says where a worker should run. active is its active copy, or the zero value.
-func describeHome(s *fsm.State, b *fsm.Bot, active *fsm.Copy) api.WorkerHome {
+func describeHome(s *fsm.State, b *fsm.Bot, active *fsm.Copy, now time.Time) api.WorkerHome {
 	home := api.WorkerHome{
 		Failback:    b.Config.Failback && s.Allows(fsm.KindReturnWorker),
 		IsReturning: b.Home.IsReturning,
@@ -18,6 +20,17 @@ func describeHome(s *fsm.State, b *fsm.Bot, active *fsm.Copy) api.WorkerHome {
 	}
 	if placement, _ := fsm.ParsePlacement(b.Config.Placement); len(placement.Prefer) > 0 {
 		home.Nodes = placement.Prefer[0]
+	}
+	if home.Failback {
+		home.ReturnWaitMS = protocol.LongestReturnWait(b, now).Milliseconds()
+	}
+	for _, n := range b.WorkerNodes() {
+		switch isHome := slices.Contains(home.Nodes, n.Node.ID); {
+		case isHome && s.LacksDiscord(n.Node):
+			home.Unfit = n.Node.ID + " has lost Discord, and has to reach it for a while"
+		case isHome && n.DiskIsFull:
+			home.Unfit = "the disk of " + n.Node.ID + " is full"
+		}
 	}
 	for _, failed := range b.FailedMoves() {
 		if home.FailedMoves == nil {
@@ -82,12 +95,14 @@ func returnHint(w *api.Worker, homes []string) string {
 		return "it returns at the next quiet moment; `botnode restart --now` ends the wait"
 	case atHome >= 0 && w.Copies[atHome].Obstacle != "":
 		return "it can't start on " + w.Copies[atHome].Node + " for now: " + w.Copies[atHome].ObstacleWhy
+	case w.Home.Unfit != "":
+		return "it can't return for now: " + w.Home.Unfit
 	case !w.Home.Failback:
 		return "while that node is up, `botnode restart` moves the bot back; with the setting failback " +
 			"it returns by itself"
 	case atHome < 0:
-		return "it returns by itself when that node is up, and has the bot's command"
+		return "it returns by itself when that node is up, and can run it"
 	}
-	return "it returns by itself after failback_after, or later if it has had to leave again and again; " +
+	return "it returns by itself in up to " + age(w.Home.ReturnWaitMS) + ", at a quiet moment; " +
 		"`botnode restart` moves it back now"
 }

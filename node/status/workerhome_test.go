@@ -21,6 +21,7 @@ func TestWhatIsSaidOfAWorkerOnNodeB(t *testing.T) {
 		"its port has moved": {api.WorkerHome{Port: 80, PortNode: "a"}, "worker_port_moved", "left node a: its port 80"},
 		"away":               {api.WorkerHome{Nodes: a, Port: 80}, "worker_away", "port 80 is open only on b"},
 		"on its way":         {api.WorkerHome{Nodes: a, IsReturning: true}, "worker_away", "quiet moment"},
+		"unfit":              {api.WorkerHome{Nodes: a, Unfit: "no Discord"}, "worker_away", "for now: no Discord"},
 		"pinned":             {api.WorkerHome{Nodes: a, Pin: "b"}, "", "takeover --release"},
 		"failed": {
 			api.WorkerHome{Nodes: a, FailedMoves: map[string]string{"a": "a: no Redis"}}, "worker_home_failed", "no Redis",

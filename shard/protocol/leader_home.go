@@ -42,8 +42,21 @@ func (l *Leader) planReturn(now Time, s *fsm.State, b *fsm.Bot, live map[string]
 	}
 	home := l.watch(l.returns[b.Name], now, to, b.Home.Returns)
 	l.returns[b.Name] = home
-	shortestWait := time.Duration(max(b.Config.FailbackAfterMS, 0)) * time.Millisecond
-	if now >= home.since+shortestWait<<min(home.inARow, maxFailbackDoublings) {
+	if now >= home.since+returnWait(b, home.inARow) {
 		l.propose(now, s, "return "+b.Name, &fsm.ReturnWorker{Bot: b.Name, Returns: home.moves(l.Wall)})
 	}
+}
+
+func returnWait(b *fsm.Bot, inARow uint64) time.Duration {
+	shortest := time.Duration(max(b.Config.FailbackAfterMS, 0)) * time.Millisecond
+	return shortest << min(inARow, maxFailbackDoublings)
+}
+
+// LongestReturnWait returns how long a leader may still wait before it begins a worker's fail-back.
+func LongestReturnWait(b *fsm.Bot, now time.Time) time.Duration {
+	last := b.Home.Returns
+	if doubled := returnWait(b, last.InARow); now.Sub(time.UnixMilli(last.At)) < flapResetAfter+doubled {
+		return doubled
+	}
+	return returnWait(b, 0)
 }
