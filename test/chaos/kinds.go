@@ -29,6 +29,7 @@ type kind struct {
 	ofParts     bool // it needs a worker with parts
 	ofWhole     bool // it needs a worker without parts
 	ofHome      bool // it needs a worker with a home node
+	ofEvenSeeds bool // it excuses the silences of most of its run, so half of the seeds go without it
 	idles       bool // nobody uses the cluster meanwhile
 	lasts       bool // it goes on beside the faults that follow it, at most until the run's end
 	// then lists groups of kinds. One fault of each group follows this fault within moments. A random schedule would
@@ -105,8 +106,14 @@ var kinds = []kind{
 	{name: "dc-outage", weight: 2, least: second, most: 150 * second, begin: atDiscord("outage")},
 	{name: "dc-new-session", weight: 2, renews: true, begin: newSession},
 	{name: "dc-close-anew", weight: 2, renews: true, begin: closeAnew},
-	{name: "dc-block-bot", weight: 4, least: 5 * second, most: 40 * second, network: true, begin: blocked(workersNode)},
-	{name: "dc-block-leader", weight: 2, least: 5 * second, most: 40 * second, network: true, begin: blocked(leader)},
+	{ // a shorter block would move nothing
+		name: "dc-block-bot", weight: 10, least: 15 * second, most: 40 * second, network: true, lasts: true,
+		ofEvenSeeds: true, begin: blocked(workersNode),
+	},
+	{
+		name: "dc-block-leader", weight: 4, least: 15 * second, most: 40 * second, network: true, lasts: true,
+		ofEvenSeeds: true, begin: blocked(leader),
+	},
 	{name: "rest-error", weight: 3, begin: atDiscord("rest_error")},
 	{name: "rest-cut", weight: 2, begin: atDiscord("rest_cut")},
 	{name: "rest-429", weight: 2, begin: atDiscord("rest_429")},

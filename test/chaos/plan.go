@@ -144,7 +144,8 @@ func (o options) has(k *kind) bool {
 	lacksWorker := (k.ofWorker && !o.worker) || (k.ofParts && !o.parts) || (k.ofWhole && o.parts)
 	lacksHome := k.ofHome && !o.hasHome()
 	lacksAnything := lacksNetwork || lacksDisks || lacksClocks || lacksProcesses || lacksWorker || lacksHome
-	return !lacksAnything && o.nodes >= k.nodes
+	isLeftOut := k.ofEvenSeeds && o.seed%2 == 1 && o.kinds == ""
+	return !lacksAnything && !isLeftOut && o.nodes >= k.nodes
 }
 
 // pairs makes a schedule of pairs of faults. The second of a pair comes up to gap after the first has ended, when the

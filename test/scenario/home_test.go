@@ -139,7 +139,11 @@ func TestLeadershipFollowsNoSlowLine(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		c := clusterWithHome(t, idleBot)
 		heal := c.Break([]string{"robert"}, []string{"joe", "mike"}, memnet.Link{Delay: 300 * time.Millisecond})
-		c.awaitWorker("another leader", func(w *api.Worker) bool { return w.Node == "robert" && c.Leader() != "robert" })
+		c.awaitWorker("another leader", func(w *api.Worker) bool {
+			return w.Node == "robert" && c.Leader() != "robert"
+		})
+		c.idleFor(5 * time.Second) // an election over that line may cost robert the worker, which then returns
+		c.awaitPlaces("robert", "robert", c.Leader())
 		c.nothingMovesFor(80 * time.Second)
 		heal()
 		c.awaitPlaces("robert", "robert", "robert")
