@@ -108,8 +108,13 @@ func (j *voiceJoins) joinAfterGhosts(b *fsm.Bot) {
 
 // isAboutGhost reports whether an event is about the voice connection of an earlier program, in a guild that the copy
 // has claimed since. A library would take the event for the answer to its own request, and give up if the bot has left.
+//
+// A departure from before the login of a copy that starts alone needs no claim, which may still be on its way.
 func (j *voiceJoins) isAboutGhost(e *fsm.Entry) bool {
-	return e.Pos <= j.claims.joinedAfter[e.Guild] && isOwnVoiceEvent(e, j.supervisor.botUser)
+	precedesLogin := j.startsAlone() && e.Pos <= j.copy.superseding.loggedIn.pos
+	isEarlierDeparture := precedesLogin && e.Type == discord.EventVoiceStateUpdate && !namesChannel(e.Raw)
+	precedesClaim := e.Pos <= j.claims.joinedAfter[e.Guild]
+	return (precedesClaim || isEarlierDeparture) && isOwnVoiceEvent(e, j.supervisor.botUser)
 }
 
 // noteLateDeparture takes an event that the copy has read. After a request to join that didn't wait for it, the first

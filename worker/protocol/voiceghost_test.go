@@ -198,3 +198,13 @@ func TestStartThatIsLeftRunningKeepsNoGhost(t *testing.T) {
 	r.run(ghostWait + ghostSearchEvery)
 	r.wantVoiceRequests(t, false)
 }
+
+func TestDepartureOfTheEarlierProgramIsMutedBeforeAClaim(t *testing.T) {
+	r := newGhost(link.Settings{}, "s")
+	r.commitVoiceState("null", "s")
+	p := r.login(link.Message{}, 0)
+	p.pass(time.Second)
+	if p.muted == 0 || len(r.began) != 0 {
+		t.Errorf("%d events are muted, and %d have run", p.muted, len(r.began))
+	}
+}

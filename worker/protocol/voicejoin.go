@@ -58,12 +58,13 @@ func (j *voiceJoins) voiceMayHaveMoved(state *fsm.State) bool {
 	return j.shutdown.cause == causeRemoved || slices.ContainsFunc(consumerOf(state, j.Ref).Copies, servesElsewhere)
 }
 
+func (j *voiceJoins) startsAlone() bool { return !j.settings.Overlap && !j.copy.Standby }
+
 // mayJoin reports whether the copy's request to join a voice channel may go to Discord now. It may not while another
 // copy would get Discord's answers to that request. Nor may a replaced copy leave the channel of its successor.
 func (j *voiceJoins) mayJoin(guild discord.Snowflake) bool {
 	// A copy that starts beside another one may join only after it has taken over the events.
-	startsAlone := !j.settings.Overlap && !j.copy.Standby
-	if serves, _ := j.copy.Serves(); !serves && !startsAlone {
+	if serves, _ := j.copy.Serves(); !serves && !j.startsAlone() {
 		return false
 	}
 	isReplaced := j.status.isDraining() || !j.isServing()
