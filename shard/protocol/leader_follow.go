@@ -73,6 +73,10 @@ func (l *Leader) planLeadership(now Time, s *fsm.State, b *fsm.Bot) {
 	if to.inARow > 0 && now < to.since+transferAgainAfter<<min(to.inARow-1, maxTransferDoublings) {
 		return
 	}
+	// An election would end a node that can't write its vote.
+	if slices.ContainsFunc(b.WorkerNodes(), func(n fsm.WorkerNode) bool { return n.DiskIsFull }) {
+		return
+	}
 	// The next leader wouldn't know of this one's moves, nor of the failures that it has seen.
 	isUnsettled := func(sh fsm.Shard) bool { return l.Moving(b.Name, sh.Key) || (sh.SID == "" && !sh.Parked) }
 	if l.avoided[to.node.ID] || slices.ContainsFunc(b.Shards(), isUnsettled) {

@@ -58,5 +58,7 @@ func TestBotLeavesAFullDisk(t *testing.T) {
 	if w.Crashes > 0 {
 		t.Errorf("the bot has crashed: %s", w.Why)
 	}
+	c.WaitOwned(0, w.Node) // an election for the worker's sake would come now, and would end joe
+	l.served(0)
 	wait.For(t, "the status names the disk", func() error { return c.says("folder on node joe is full", "status") })
 }
