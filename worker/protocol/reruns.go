@@ -230,7 +230,7 @@ func (p rerunPolicy) isLastRun(e *Event) bool {
 	if e.isFinal() && copyStops && !crashedOnTrial {
 		return true
 	}
-	return p.shutdown.cause == causeGivenUp && e.hasBegun()
+	return p.shutdown.cause == causeGivenUp && e.hasBegun() && !p.shutdown.lacksDiscord
 }
 
 // lastRuns returns the positions of the unfinished events that no other copy will run again.

@@ -66,6 +66,8 @@ type shutdown struct {
 	cause stopCause
 	// why explains the cause to the operator. It is empty if nothing went wrong.
 	why string
+	// lacksDiscord means that a copy was given up because of its node, so that its events may succeed on another.
+	lacksDiscord bool
 }
 
 // begin records the reason to stop. It reports false, and changes nothing, if the copy has a reason already.

@@ -282,4 +282,5 @@ func (l *lifecycle) giveUp(why string) {
 		}
 	}
 	l.halt(causeGivenUp, why)
+	l.shutdown.lacksDiscord = cmp.Or(l.copy.family.parent, l.copy).life.lacksDiscord
 }
