@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
+	"slices"
+	"strings"
 
 	"github.com/botnode/botnode/discord/sim"
 )
@@ -48,4 +50,15 @@ func workersNode(r *run, rng *rand.Rand) (*node, error) {
 		return nil, fmt.Errorf("%w: the worker's node isn't known", errSkipped)
 	}
 	return r.cluster.byID(worker.Node), nil
+}
+
+// wasBlocked reports whether the node that has a folder was blocked in a span of time.
+func (r *run) wasBlocked(folder string, during span) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.ContainsFunc(r.records, func(x record) bool {
+		victim := x.what[strings.LastIndexByte(x.what, ' ')+1:]
+		isOfNode := strings.HasPrefix(x.kind.name, "dc-block") && strings.Contains(folder, "/"+victim+"-home-")
+		return isOfNode && during.meets(span{x.begun, x.end})
+	})
 }

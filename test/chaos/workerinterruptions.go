@@ -146,7 +146,8 @@ func (w *workerBooks) judgeInterruption(job string, run *listenerRun) {
 	}
 	w.r.result.interrupted++
 	lifetime := span{run.began, run.start.life().to}
-	if !run.start.mayHaveCrashed() && !w.r.mayInterruptWorker(lifetime) {
+	hadShortDrain := w.r.wasBlocked(run.start.Dir, lifetime)
+	if !run.start.mayHaveCrashed() && !w.r.mayInterruptWorker(lifetime) && !hadShortDrain {
 		w.r.violate("the worker's run of %s from %.1fs was cut short at %.1fs, though nothing has crashed",
 			job, w.r.since(lifetime.from), w.r.since(lifetime.to))
 	}
