@@ -38,8 +38,7 @@ func (l *Leader) recordDown(now Time, ref fsm.NodeRef) {
 // FailbackAfterMS, doubled with each of the node's deaths after the first, so that shards don't follow a node that
 // comes and goes.
 func (l *Leader) failbackAfter(b *fsm.Bot, id string) time.Duration {
-	base := time.Duration(max(b.Config.FailbackAfterMS, 0)) * time.Millisecond
-	return base << max(l.deaths[id]-1, 0)
+	return returnWait(b, uint64(max(l.deaths[id]-1, 0)))
 }
 
 // countShards counts each node's shards, for the limits that all bots share.
