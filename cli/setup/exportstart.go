@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/botnode/botnode/cli/setup/pm2"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/base/shellword"
 	"github.com/botnode/botnode/internal/storage/durable"
@@ -86,6 +87,9 @@ func (r *run) guideText(b *backup, command []string) string {
 	if schedule := configOf(b.state).WorkerRestartAt; schedule != "" {
 		_, zone, _ := strings.Cut(strings.Fields(schedule)[0], "TZ=")
 		lines = append(lines, "# That schedule was in "+cmp.Or(zone, "UTC")+". pm2 reads it in the server's time zone.")
+		if pm2.NamesDayAndWeekday(schedule) {
+			lines = append(lines, "# It was due when its day or its weekday fitted. In pm2, both have to fit.")
+		}
 	}
 	return fmt.Sprintf("The folder %s has the code that ran last, the bot's files, and its variables in %s.\n"+
 		"Copy it to a server, and run there:\n\n    %s\n\n"+

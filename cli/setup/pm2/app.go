@@ -73,12 +73,27 @@ func newApp(s settings, at *place, env map[string]string) *App {
 	if schedule := s["cron_restart"].String(); schedule != "0" && schedule != "false" {
 		a.Schedule = schedule
 	}
+	if NamesDayAndWeekday(a.Schedule) {
+		a.Remarks = append(a.Remarks, "not carried over: cron_restart; in pm2, '"+a.Schedule+"' is due when the day "+
+			"and the weekday both fit, and in botnode when either does; set worker_restart_at with only one of them")
+		a.Schedule = ""
+	}
 	a.Command, a.NoCommand = at.command(s, a)
 	a.movePaths(at)
 	a.findToken()
 	a.leaveOutUnfit()
 	a.Remarks = append(a.Remarks, s.notCarried()...)
 	return a
+}
+
+// NamesDayAndWeekday reports whether a schedule restricts both. pm2 then reads it otherwise than cron and botnode do.
+func NamesDayAndWeekday(schedule string) bool {
+	fields := strings.Fields(schedule)
+	if len(fields) < 5 {
+		return false
+	}
+	isAny := func(field string) bool { return field == "*" || field == "*/1" || field == "?" }
+	return !isAny(fields[len(fields)-3]) && !isAny(fields[len(fields)-1])
 }
 
 // TokenIn returns the Discord token that a variable's value is, or "".

@@ -11,24 +11,28 @@ import (
 	"slices"
 	"time"
 
-	"github.com/goccy/go-yaml"
 	"github.com/tidwall/gjson"
 	"github.com/tidwall/pretty"
 
 	"github.com/botnode/botnode/internal/input/configfile"
 )
 
-// fileNames are the names of an ecosystem file. One with .cjs is first, since it is made when the other doesn't load.
-var fileNames = []string{
-	"ecosystem.config.cjs", "ecosystem.config.js", "ecosystem.config.mjs", "ecosystem.config.json", "ecosystem.json",
-	"ecosystem.config.yaml", "ecosystem.config.yml", "ecosystem.yaml", "ecosystem.yml",
-}
+// The name of an ecosystem file is a stem and an ending. .cjs is first, since it is made when .js doesn't load.
+var (
+	fileStems   = []string{"ecosystem", "pm2", "process"}
+	fileEndings = []string{
+		".config.cjs", ".config.js", ".config.mjs", ".config.json", ".json",
+		".config.yaml", ".config.yml", ".yaml", ".yml",
+	}
+)
 
 // FindFile returns the name of a folder's ecosystem file, or "".
 func FindFile(dir string) string {
-	for _, name := range fileNames {
-		if info, err := os.Stat(filepath.Join(dir, name)); err == nil && info.Mode().IsRegular() {
-			return name
+	for _, stem := range fileStems {
+		for _, ending := range fileEndings {
+			if info, err := os.Stat(filepath.Join(dir, stem+ending)); err == nil && info.Mode().IsRegular() {
+				return stem + ending
+			}
 		}
 	}
 	return ""
@@ -85,9 +89,9 @@ func (r *Reader) read(ctx context.Context) (*contents, error) {
 	text := []byte(configfile.Decode(bytes.NewReader(bytes.ReplaceAll(raw, []byte("\r\n"), []byte("\n")))))
 	switch filepath.Ext(r.Name) {
 	case ".yaml", ".yml":
-		data, err := yaml.YAMLToJSON(text)
-		if err != nil { // it would quote the file
-			return nil, errors.New("it isn't valid YAML")
+		data, err := yamlToJSON(text)
+		if err != nil {
+			return nil, err
 		}
 		return &contents{config: gjson.ParseBytes(data)}, nil
 	case ".json":

@@ -299,3 +299,24 @@ func TestCommandsThatCallPM2(t *testing.T) {
 		}
 	}
 }
+
+func TestOtherNamesOfTheFile(t *testing.T) {
+	needNode(t)
+	for name, text := range (files{"process.json": app, "pm2.json": app, "pm2.config.js": "module.exports = " + app}) {
+		if got := commandOf(readOne(t, name, text)); got != "node|bot.js" {
+			t.Errorf("%s: %s", name, got)
+		}
+	}
+}
+
+func TestAScheduleWithDayAndWeekdayIsNamed(t *testing.T) {
+	for schedule, isCarried := range map[string]bool{
+		"0 4 1-7 * 1": false, "0 0 4 */2 * mon": false, "0 4 1-7 * *": true, "0 0 4 * 2 1": true, "@daily": true,
+	} {
+		a := readOne(t, "ecosystem.json", fmt.Sprintf(`{"script": "bot.js", "cron_restart": %q}`, schedule))
+		isNamed := strings.Contains(fmt.Sprint(a.Remarks), schedule)
+		if (a.Schedule == schedule) != isCarried || isNamed == isCarried {
+			t.Errorf("%s: %q, %q", schedule, a.Schedule, a.Remarks)
+		}
+	}
+}

@@ -1,0 +1,104 @@
+package pm2
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"strings"
+
+	"github.com/goccy/go-yaml/ast"
+
+	"github.com/botnode/botnode/internal/input/userinput"
+)
+
+// yamlToJSON converts an ecosystem file. A number becomes the text that is written, since a variable such as 0123 or a
+// guild's id has to keep its digits.
+func yamlToJSON(text []byte) ([]byte, error) {
+	root, err := userinput.Parse(text)
+	if err != nil {
+		return nil, yamlError(err)
+	}
+	c := yamlConverter{bytesLeft: maxOutput}
+	value, err := c.value(root)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(value)
+}
+
+func yamlError(err error) error {
+	line, why := userinput.Where(err)
+	if strings.Contains(why, "unknown anchor") { // the name may be a password that begins with an asterisk
+		why = "a value begins with *, and names no anchor; put it in quotes"
+	}
+	if line == 0 {
+		return fmt.Errorf("it isn't valid YAML: %s", why)
+	}
+	return fmt.Errorf("it isn't valid YAML in line %d: %s", line, why)
+}
+
+// yamlConverter bounds the bytes to which aliases expand. The parser bounds only the number of values.
+type yamlConverter struct{ bytesLeft int }
+
+func (c *yamlConverter) value(n ast.Node) (value any, err error) {
+	if n == nil {
+		return value, nil
+	}
+	const bytesOfAValue = 16
+	if c.bytesLeft -= bytesOfAValue + len(n.GetToken().Value); c.bytesLeft < 0 {
+		return nil, fmt.Errorf("its values exceed %d MiB in line %d", maxOutput>>20, n.GetToken().Position.Line)
+	}
+	switch n := n.(type) {
+	case *ast.MappingNode:
+		return c.mapping(n)
+	case *ast.SequenceNode:
+		list := make([]any, len(n.Values))
+		for i := 0; i < len(list) && err == nil; i++ {
+			list[i], err = c.value(n.Values[i])
+		}
+		return list, err
+	case *ast.BoolNode:
+		return n.Value, nil
+	case *ast.NullNode:
+		return value, nil
+	case *ast.TagNode:
+		var text string
+		if err := userinput.Decode(n, &text); err != nil {
+			return nil, yamlError(err)
+		}
+		c.bytesLeft -= len(text)
+		return text, nil
+	}
+	return n.GetToken().Value, nil
+}
+
+func (c *yamlConverter) mapping(n *ast.MappingNode) (map[string]any, error) {
+	pairs := map[string]any{}
+	for _, pair := range n.Values {
+		c.bytesLeft -= len(userinput.Key(pair))
+		value, err := c.value(pair.Value)
+		if err != nil {
+			return nil, err
+		}
+		if userinput.Key(pair) == "<<" {
+			pairs = withMerged(pairs, value)
+		} else {
+			pairs[userinput.Key(pair)] = value
+		}
+	}
+	return pairs, nil
+}
+
+// withMerged adds the value of a key <<, which is a mapping or a list of mappings. The earlier pairs win.
+func withMerged(pairs map[string]any, merged any) map[string]any {
+	switch merged := merged.(type) {
+	case map[string]any:
+		maps.Copy(merged, pairs)
+		return merged
+	case []any:
+		for _, each := range merged {
+			pairs = withMerged(pairs, each)
+		}
+	}
+	return pairs
+}
