@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/input/userinput"
 	"github.com/botnode/botnode/internal/testkit/sshlab"
 	"github.com/botnode/botnode/internal/testkit/testproc"
 )
@@ -58,10 +59,19 @@ func main() {
 	flag.StringVar(&o.NodeModules, "node-modules", "", "absolute `path` of a node_modules folder for the servers")
 	flag.StringVar(&o.PM2, "pm2", "", "absolute `path` of test/setup/pm2/node_modules, to give the servers pm2")
 	flag.BoolVar(&o.Systemd, "systemd", false, "boot the servers with the real systemd, and not with a stand-in")
+	flag.Func("memory", "cap each server's memory at a `size`, such as 1GB", sizeInto(&o.MemoryBytes))
+	flag.Func("disk", "give each server a disk of a `size`, such as 3GB", sizeInto(&o.DiskBytes))
 	flag.Parse()
 	if err := run(o); err != nil {
 		_, _ = fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
+	}
+}
+
+func sizeInto(bytes *int64) func(string) error {
+	return func(text string) (err error) {
+		*bytes, err = userinput.Size(text, 1)
+		return err
 	}
 }
 
@@ -109,7 +119,7 @@ func startDiscord(lab *sshlab.Lab, port uint16) (*sim.Server, error) {
 // install gives the laptop its programs, and writes the script that opens a shell there.
 func install(ctx context.Context, lab *sshlab.Lab, shell string) error {
 	bin := filepath.Join(lab.Home, "bin")
-	if _, err := testproc.Build(ctx, ".", "./cmd/botnode", bin); err != nil {
+	if _, err := sshlab.BuildBotnode(ctx, ".", bin); err != nil {
 		return err
 	}
 	bash := lab.Laptop.Command(testproc.Options{Path: "sh", Args: []string{"-c", `cd "$0" && exec bash "$@"`}})

@@ -32,7 +32,7 @@ var build func() (string, error)
 func TestMain(m *testing.M) {
 	os.Exit(testproc.Main(m, "setup", func(dir string) {
 		build = sync.OnceValues(func() (string, error) {
-			return testproc.Build(context.Background(), "../..", "./cmd/botnode", dir)
+			return sshlab.BuildBotnode(context.Background(), "../..", dir)
 		})
 	}))
 }

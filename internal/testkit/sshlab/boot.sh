@@ -1,13 +1,15 @@
 # shellcheck shell=sh
 # Process 1 of a machine, in new namespaces. The arguments are the lab's folder, the machine's name, the folders
-# NodeModules and PM2 of Options, and the control group of a server with systemd. The last three may be empty. A server
-# goes on with standin.sh or systemd.sh. The file "booted" has this process's id outside, once commands can enter.
+# NodeModules and PM2 of Options, the control group of a server with systemd, and the one that caps its memory. The last
+# four may be empty. A server goes on with standin.sh or systemd.sh. The file "booted" has this process's id outside,
+# once commands can enter.
 set -eu
 lab=$1
 name=$2
 modules=$3
 pm2=$4
 group=$5
+memory=$6
 disk=$lab/$name
 read -r pid _ </proc/self/stat
 umask 022
@@ -81,3 +83,9 @@ done
 mount -t tmpfs -o mode=755 tmpfs /run
 mount -t proc proc /proc
 mkdir -p /run/sshd /run/systemd/system /run/lock
+if [ -n "$memory" ]; then
+	echo 0 >"$memory/cgroup.procs"
+	kib=$(($(cat "$memory/memory.limit_in_bytes") / 1024))
+	sed -E "s/^(Mem[A-Za-z]+: +)[0-9]+/\\1$kib/" /proc/meminfo >/run/meminfo
+	mount --bind -o ro /run/meminfo /proc/meminfo
+fi

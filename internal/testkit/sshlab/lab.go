@@ -41,6 +41,11 @@ type Options struct {
 	// Systemd makes this machine's systemd process 1 of each server, as in a container. Units then have their sandbox,
 	// the journal and control groups, but no limits of memory or CPU. Without D-Bus, only root can use systemctl.
 	Systemd bool
+	// MemoryBytes, if set, caps what each server's units and logins use together, without swap. /proc/meminfo shows
+	// the cap as MemTotal. The processes of Machine.Command and Machine.Shell don't count.
+	MemoryBytes int64
+	// DiskBytes, if set, is the size of an ext4 file system that has all of a server's own folders.
+	DiskBytes int64
 }
 
 // Lab is a laptop and its servers.
@@ -54,6 +59,8 @@ type Lab struct {
 	o     Options
 	dir   string
 	group string // the folder of the control group that has those of the servers; empty without Options.Systemd
+	// memoryGroup is like group, for Options.MemoryBytes.
+	memoryGroup string
 }
 
 // New returns a lab that ends with the test. It skips the test if this machine can't run a lab.
@@ -106,6 +113,9 @@ func (l *Lab) start(ctx context.Context) error {
 		_, err = testproc.Build(ctx, ".", systemctl, l.dir)
 	}
 	if err != nil {
+		return err
+	}
+	if err := l.capServers(ctx); err != nil {
 		return err
 	}
 	if err := l.writeKeys(ctx); err != nil {
@@ -163,7 +173,9 @@ func (l *Lab) machines() []*Machine { return append([]*Machine{l.Laptop}, l.Serv
 func (l *Lab) Close() {
 	for _, m := range l.machines() {
 		m.Kill()
+		m.unmountDisk()
 	}
+	removeGroup(l.memoryGroup)
 	removeGroup(l.group)
 	l.Net.Close()
 }

@@ -147,3 +147,31 @@ func TestSystemdLeavesThisMachineAlone(t *testing.T) {
 		t.Errorf("the control group %s is left", l.group)
 	}
 }
+
+func TestAServerIsCapped(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long form")
+	}
+	l := New(t, Options{Servers: 1, Systemd: true, MemoryBytes: 128 << 20, DiskBytes: 100 << 20})
+	a := l.Servers[0]
+	if err := a.Wipe(); err != nil {
+		t.Fatal(err)
+	}
+	got := on(t, l.Laptop, `for size in 20M 200M; do
+		ssh root@a systemd-run -q --unit=use-$size --service-type=oneshot \
+			dd if=/dev/zero of=/dev/null count=1 bs=$size && echo yes || echo no
+		ssh root@a fallocate -l $size /opt/file && echo yes || echo no
+	done`)
+	if want := "yes\nyes\nno\nno\n"; got != want {
+		t.Errorf("the commands succeed so: %q, want %q", got, want)
+	}
+	if kills, err := a.MemoryKills(); kills != 1 {
+		t.Errorf("%d kills, %v", kills, err)
+	}
+	l.Close()
+	for _, path := range []string{l.memoryGroup, a.Path("/opt")} {
+		if _, err := os.Stat(path); err == nil {
+			t.Errorf("%s is left", path)
+		}
+	}
+}

@@ -84,7 +84,7 @@ func (m *Machine) Boot() error {
 		Path: "unshare",
 		Args: []string{
 			"--mount", "--propagation=private", "--uts", "--ipc", "--pid", "--kill-child",
-			"sh", "-c", script, "init", m.lab.dir, m.Name, m.lab.o.NodeModules, m.lab.o.PM2, m.group(),
+			"sh", "-c", script, "init", m.lab.dir, m.Name, m.lab.o.NodeModules, m.lab.o.PM2, m.group(), m.memoryGroup(),
 		},
 		Env:   []string{"PATH=" + serverPath, "TMPDIR=/tmp"},
 		Enter: m.Enter,
@@ -137,7 +137,11 @@ func (m *Machine) PowerOff() {
 // Wipe kills a server, and boots it as it was at first. It keeps its address and its host key.
 func (m *Machine) Wipe() error {
 	m.Kill()
+	m.unmountDisk()
 	if err := os.RemoveAll(m.Path("/")); err != nil {
+		return err
+	}
+	if err := m.mountDisk(context.Background()); err != nil {
 		return err
 	}
 	return m.Boot()
