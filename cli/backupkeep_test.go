@@ -50,6 +50,24 @@ func TestDailyBackupsOfAFormerLeader(t *testing.T) {
 	}
 }
 
+// TestThinnedBackupsStillCount: a follower's backup expires although the leader had no room for its successors.
+func TestThinnedBackupsStillCount(t *testing.T) {
+	onCluster(t, func(t *testing.T, c cluster) {
+		c.withBackups("--backup-every", "2s", "--backup-keep", "8", "--backup-daily")
+		put := func(node, prefix string, daysAgo int) {
+			at := time.Now().UTC().AddDate(0, 0, -daysAgo).Format("20060102T150405Z")
+			name := fmt.Sprintf("%sbotnode-%s-1-%s.backup", prefix, c.Status().ClusterID, at)
+			c.Must(os.WriteFile(filepath.Join(c.backupDir(node), name), nil, 0o600))
+		}
+		put("mike", "", 8)
+		for days := range 7 {
+			put("joe", ".thinned-", days+1)
+		}
+		wait.Until(t, "the old backup is gone", func() bool { return len(c.listing(c.backupDir("mike"))) == 0 })
+		wait.Until(t, "the status says so", func() bool { return strings.Contains(c.OK("mike", "status"), "joe keeps only") })
+	})
+}
+
 func TestStatusSaysHowOldTheBackupsAre(t *testing.T) {
 	onCluster(t, func(t *testing.T, c cluster) {
 		c.withBackups()

@@ -145,9 +145,6 @@ type shardsView struct {
 var _ shardops.Node = shardsView{}
 
 // BackupNames implements backup.Node.
-func (v backupView) BackupNames(ctx context.Context) (names []string) {
-	for _, b := range v.n.catalog.OnNodes(ctx).Backups {
-		names = append(names, b.Name)
-	}
-	return names
+func (v backupView) BackupNames(ctx context.Context) []string {
+	return v.n.catalog.Names(ctx)
 }

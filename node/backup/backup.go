@@ -20,6 +20,7 @@ import (
 	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/storage/backupfile"
+	"github.com/botnode/botnode/internal/storage/disk"
 	"github.com/botnode/botnode/replica"
 	"github.com/botnode/botnode/trust"
 )
@@ -60,7 +61,7 @@ type Node interface {
 	Accounts() map[string]Account
 	// Addrs returns the cluster addresses of all nodes.
 	Addrs() []string
-	// BackupNames returns the file names of the cluster's backups on all nodes that answer.
+	// BackupNames returns the file names of the cluster's backups on all nodes that answer, with those of Thinned.
 	BackupNames(ctx context.Context) []string
 	// ClusterAt returns the cluster id of the node at addr.
 	ClusterAt(ctx context.Context, addr string, useTLS bool) (string, error)
@@ -87,7 +88,7 @@ func New(o Options) (*Keeper, error) {
 	if err := os.MkdirAll(o.Schedule.Dir, 0o700); err != nil {
 		return nil, fmt.Errorf("--backup-dir: %w", err)
 	}
-	k.auto = &saver{manager: k, o: o.Schedule}
+	k.auto = &saver{manager: k, o: o.Schedule, spaceOf: disk.SpaceOf, filesSize: k.replicatedSize}
 	return k, nil
 }
 

@@ -51,7 +51,7 @@ func TestRoomOnTheDisk(t *testing.T) {
 // fillDisk writes 2 GiB where wrote says what is free after so many bytes.
 func fillDisk(wrote func(int) (uint64, bool)) (total int, err error) {
 	last := 0
-	d := &spaceChecker{to: io.Discard, free: func() (uint64, bool) { n := total - last; last = total; return wrote(n) }}
+	d := uploadWriter(io.Discard, func() (uint64, bool) { n := total - last; last = total; return wrote(n) })
 	for piece := make([]byte, 1<<20); total < 2<<30; total += len(piece) {
 		if _, err := d.Write(piece); err != nil {
 			return total, err

@@ -76,7 +76,7 @@ func (k *Keeper) receive(from io.Reader) (*Backup, error) {
 	}
 	defer func() { _ = f.Close() }()
 	dir := filepath.Dir(f.file.Name())
-	switch _, err := io.Copy(&spaceChecker{to: f, free: func() (uint64, bool) { return freeSpace(dir) }}, from); {
+	switch _, err := io.Copy(uploadWriter(f, func() (uint64, bool) { return freeSpace(dir) }), from); {
 	case errors.Is(err, errs.ErrRefused):
 		return nil, err
 	case err != nil:

@@ -16,6 +16,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/storage/backupfile"
+	"github.com/botnode/botnode/internal/storage/disk"
 	"github.com/botnode/botnode/internal/storage/durable"
 	"github.com/botnode/botnode/internal/storage/offsite"
 )
@@ -38,10 +39,16 @@ type saver struct {
 	pruned  time.Time  // when prune has last run; owned by run
 	writing sync.Mutex // held while this process has an unfinished file in the directory
 
+	spaceOf     func(dir string) (disk.Space, bool)
+	filesSize   func() uint64 // of the bots' replicated files
+	checkRoomAt time.Time     // when keepRoom is due; owned by run
+
 	mu     sync.Mutex // guards what follows
 	last   time.Time  // time of the cluster's newest file in the directory
 	size   int64      // size of that file
 	failed string     // error of the last attempt, or ""
+	// kept and thinned are as in Report.
+	kept, thinned int
 }
 
 // Report is the status of a node's scheduled backups.
@@ -49,6 +56,9 @@ type Report struct {
 	EveryMS int64  `json:"every_ms"`
 	LastMS  int64  `json:"last_ms,omitempty"`
 	Failed  string `json:"failed,omitempty"`
+	// Kept counts the backups in the node's folder, and Thinned those that it would have too if its disk were larger.
+	Kept    int `json:"kept,omitempty"`
+	Thinned int `json:"thinned,omitempty"`
 }
 
 // retry is the wait after a failure, unless the schedule's interval is shorter.
@@ -64,6 +74,9 @@ func (a *saver) run(ctx context.Context) {
 		// settings. Nor before the log's first entry is applied: that would be an empty backup, and put off the next.
 		if !a.manager.o.State.Member() || !a.manager.o.State.Released() || time.Now().Before(next) {
 			continue
+		}
+		if !time.Now().Before(a.checkRoomAt) {
+			a.keepRoom()
 		}
 		if _, leads := a.manager.o.Raft.Established(); !leads {
 			a.pruneAsFollower(ctx)
@@ -97,6 +110,7 @@ func (a *saver) saveIfDue(ctx context.Context) error {
 	}
 	a.note(backupfile.File{Name: h.FileName(), Index: h.Index, At: h.Created}, nil)
 	a.manager.NoteIfPossible(ctx, h.FileName(), fsm.BackupOnNode)
+	defer a.keepRoom()
 	return a.prune(ctx)
 }
 
@@ -118,7 +132,7 @@ func (a *saver) save(occasion string) (h backupfile.Header, err error) {
 	a.writing.Lock()
 	defer a.writing.Unlock()
 	err = durable.Create(a.o.Dir, a.tempPrefix()+"*.tmp", func(to *os.File) (string, error) {
-		h, err = a.manager.write(to, occasion)
+		h, err = a.manager.write(a.leavingRoom(to), occasion)
 		return h.FileName(), err
 	})
 	if err == nil {
@@ -167,7 +181,11 @@ func (a *saver) pruneAsFollower(ctx context.Context) {
 	if !a.o.Daily || time.Since(a.pruned) < a.o.Every {
 		return
 	}
-	if err := a.prune(ctx); err != nil {
+	a.warnIfNotPruned(a.prune(ctx))
+}
+
+func (a *saver) warnIfNotPruned(err error) {
+	if err != nil {
 		a.manager.o.Log.Warn("failed to remove an old backup",
 			zap.String("code", "backup_prune_failed"), zap.String("dir", a.o.Dir), zap.Error(err))
 	}
@@ -176,28 +194,34 @@ func (a *saver) pruneAsFollower(ctx context.Context) {
 // prune removes this node's backups that aren't kept. If another node doesn't answer, more of them stay.
 func (a *saver) prune(ctx context.Context) error {
 	a.pruned = time.Now()
-	own, err := a.files()
+	files, err := a.files()
+	own := Thinned(a.o.Dir, a.manager.o.ClusterID())
+	for _, f := range files {
+		own = append(own, f.Name)
+	}
 	if err != nil || len(own) == 0 {
 		return err
 	}
-	all := own
+	names := own
 	if a.o.Daily {
-		names := a.manager.o.Node.BackupNames(ctx)
-		for _, f := range own {
-			names = append(names, f.Name)
-		}
-		all = backupfile.NamesOf(a.manager.o.ClusterID()).NewestFirst(names)
+		names = slices.Concat(own, a.manager.o.Node.BackupNames(ctx))
 	}
+	all := backupfile.NamesOf(a.manager.o.ClusterID()).NewestFirst(names)
 	var errs []error
 	for _, f := range (backupfile.Retention{Keep: a.o.Keep, Daily: a.o.Daily}).Surplus(all) {
-		if !slices.Contains(own, f) {
-			continue
-		}
-		if err := os.Remove(filepath.Join(a.o.Dir, f.Name)); err != nil && !errors.Is(err, os.ErrNotExist) {
-			errs = append(errs, err)
+		if slices.Contains(own, f.Name) {
+			errs = append(errs, a.remove(f.Name), a.remove(markerPrefix+f.Name))
 		}
 	}
 	return errors.Join(errs...)
+}
+
+// remove removes a file of the directory, if it is there.
+func (a *saver) remove(name string) error {
+	if err := os.Remove(filepath.Join(a.o.Dir, name)); !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	return nil
 }
 
 // note records the result of the last check or attempt.
@@ -223,7 +247,7 @@ func (a *saver) report() *Report {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	r := &Report{EveryMS: a.o.Every.Milliseconds(), Failed: a.failed}
+	r := &Report{EveryMS: a.o.Every.Milliseconds(), Failed: a.failed, Kept: a.kept, Thinned: a.thinned}
 	if !a.last.IsZero() {
 		r.LastMS = a.last.UnixMilli()
 	}

@@ -61,6 +61,8 @@ type Answer struct {
 	Backups   []api.Backup    `json:"backups,omitempty"`
 	Bucket    string          `json:"bucket,omitempty"` // backups: the node's --backup-s3
 	Piece     []byte          `json:"piece,omitempty"`  // backup-piece: empty at the end of the file
+	// Thinned, for backups, names those that the node has removed to leave room on its disk.
+	Thinned []string `json:"thinned,omitempty"`
 }
 
 // Examination is an api.Examination with the node's clock.

@@ -74,13 +74,28 @@ func (c *Catalog) ListBackups(ctx context.Context) (api.BackupList, error) {
 	return list, nil
 }
 
+// Names returns the names of the backups that the nodes have, or have removed to leave room on their disks.
+func (c *Catalog) Names(ctx context.Context) []string {
+	list, names := c.askNodes(ctx)
+	for _, b := range list.Backups {
+		names = append(names, b.Name)
+	}
+	return names
+}
+
 // OnNodes is ListBackups without the bucket.
 func (c *Catalog) OnNodes(ctx context.Context) api.BackupList {
+	list, _ := c.askNodes(ctx)
+	return list
+}
+
+func (c *Catalog) askNodes(ctx context.Context) (list api.BackupList, thinned []string) {
 	ctx, cancel := context.WithTimeout(ctx, nodesTimeout)
 	defer cancel()
-	list := api.BackupList{ClusterID: c.ClusterID(), Unlisted: []api.UnlistedPlace{}}
+	list = api.BackupList{ClusterID: c.ClusterID(), Unlisted: []api.UnlistedPlace{}}
 	request := func(string) peers.Request { return peers.Request{Kind: backupsKind} }
 	for _, r := range c.Peers.AskAll(ctx, c.Peers.Nodes(), c.answerList, request) {
+		thinned = append(thinned, r.Thinned...)
 		list.Backups = append(list.Backups, r.Backups...)
 		var missing api.UnlistedPlace
 		switch {
@@ -97,7 +112,7 @@ func (c *Catalog) OnNodes(ctx context.Context) api.BackupList {
 		list.Unlisted = append(list.Unlisted, missing)
 	}
 	list.Backups = backup.Merge(list.Backups)
-	return list
+	return list, thinned
 }
 
 // bucket returns this node's --backup-s3, or "".
@@ -112,6 +127,7 @@ func (c *Catalog) answerList(context.Context, peers.Request) (a peers.Answer, er
 	a.Bucket = c.bucket()
 	if cluster := c.ClusterID(); cluster != "" && c.Schedule.Dir != "" {
 		a.Backups, err = backup.ListDir(c.Schedule.Dir, cluster, backup.PlaceNode+c.ID)
+		a.Thinned = backup.Thinned(c.Schedule.Dir, cluster)
 	}
 	return a, err
 }

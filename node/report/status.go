@@ -231,7 +231,9 @@ func (c *Cluster) nodes(reports map[string]status.Report) []api.Node {
 			if len(rep.StoodDown) > 0 {
 				node.StoodDown = &api.StoodDown{Folders: rep.StoodDown}
 			}
-			node.Backups = (*api.NodeBackups)(rep.Backup)
+			if b := rep.Backup; b != nil {
+				node.Backups = &api.NodeBackups{EveryMS: b.EveryMS, LastMS: b.LastMS, Failed: b.Failed}
+			}
 		}
 		status.AddProgress(&node, &leader)
 		if s.ID == c.Self.ID {

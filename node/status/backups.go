@@ -1,6 +1,8 @@
 package status
 
 import (
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
@@ -68,4 +70,16 @@ func overdueBackup(reports map[string]Report, leader *api.LeaderID, now time.Tim
 		return last + "; the latest attempt failed on node " + leader.ID + ": " + r.Backup.Failed
 	}
 	return last
+}
+
+// thinnedBackups names the nodes that have removed backups early. Nothing has failed, so that is no problem.
+func (f *finder) thinnedBackups() {
+	for _, id := range slices.Sorted(maps.Keys(f.Reports)) {
+		if b := f.Reports[id].Backup; b != nil && b.Thinned > 0 {
+			f.note("backups_thinned",
+				"`botnode backup list` shows the rest; to keep all, enlarge that disk, or copy them to S3",
+				"node %s keeps only %d of %d backups, to leave room on its disk for the bot",
+				id, b.Kept, b.Kept+b.Thinned)
+		}
+	}
 }

@@ -321,6 +321,7 @@ func (f *finder) nodes() {
 		f.add("backup_overdue", "look for code=backup_failed in the leader's log; set --backup-dir on every node",
 			"%s", overdue)
 	}
+	f.thinnedBackups()
 	if f.Status.Insecure {
 		f.add("insecure", "use TLS between the nodes", "this node runs with --insecure")
 	}

@@ -3,19 +3,24 @@
 package workers
 
 import (
+	"crypto/rand"
 	"errors"
+	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/storage/disk"
 	"github.com/botnode/botnode/internal/testkit/disklab"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // onSmallDisk starts discord.py's bot with stores at joe, whose folder and data directory are on a disk of their own.
 // That bot lives on after a failed write.
-func onSmallDisk(t *testing.T) (*cluster, *disklab.Disk) {
+func onSmallDisk(t *testing.T, flags ...string) (*cluster, *disklab.Disk) {
 	command := withProgram(discordPy.command(t), "stores")
 	d, err := disklab.New(filepath.Join(t.TempDir(), "disk"), 512<<20)
 	if errors.Is(err, disklab.ErrUnavailable) {
@@ -30,8 +35,9 @@ func onSmallDisk(t *testing.T) (*cluster, *disklab.Disk) {
 	})
 	s := newSite(t, 4)
 	c := newCluster(s, setup{
-		command: append([]string{"sh", "-c", copyThenRun, "sh"}, command...), flags: []string{"--files", "data"},
-		homes: true, copied: command[1:], joesDisk: d.Dir, oneNode: true, env: []string{"SITE=" + s.Dir},
+		command: append([]string{"sh", "-c", copyThenRun, "sh"}, command...),
+		flags:   append(flags, "--files", "data"),
+		homes:   true, copied: command[1:], joesDisk: d.Dir, oneNode: true, env: []string{"SITE=" + s.Dir},
 	})
 	// The others join afterwards, since the first node to offer gets the bot.
 	c.awaitWorker("the bot runs at joe", func(w api.Worker) bool { return w.Node == "joe" })
@@ -62,3 +68,30 @@ func TestBotLeavesAFullDisk(t *testing.T) {
 	l.served(0)
 	wait.For(t, "the status names the disk", func() error { return c.says("folder on node joe is full", "status") })
 }
+
+func TestBackupsLeaveRoomForTheBot(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it saves more backups than the disk can hold")
+	}
+	c, d := onSmallDisk(t, "--backup-dir", "botnode-data/backups", "--backup-every", "1s", "--backup-daily")
+	c.serving()
+	data := make([]byte, 16<<20)
+	_, _ = rand.Read(data)
+	c.Must(os.WriteFile(filepath.Join(c.Nodes["joe"].Home, "data", "large"), data, 0o600))
+	l := c.numbered(5, "write")
+	wait.Within(t, "joe has saved 48 backups", 5*time.Minute, func() error {
+		if space, _ := disk.SpaceOf(d.Dir); space.Free < space.Total/10 {
+			t.Fatalf("only %d MiB are free", space.Free>>20)
+		}
+		st, err := c.status("mike")
+		isComplete := func(p api.Problem) bool { return thinnedOf48.MatchString(p.Message) }
+		return errors.Join(err, wait.That(slices.ContainsFunc(st.Notes, isComplete), "%+v", st.Notes))
+	})
+	l.finish()
+	c.Must(c.says("node joe keeps only", "status"))
+	if w, err := c.worker(); err != nil || w.Node != "joe" || w.Crashes > 0 {
+		t.Errorf("%+v, %v", w, err)
+	}
+}
+
+var thinnedOf48 = regexp.MustCompile(`node joe keeps only [1-9]\d* of 4[89] backups`)
