@@ -16,6 +16,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/system/proctable"
 )
 
 // pollEvery is how often the processes of a tree are checked while they are ending.
@@ -29,6 +30,7 @@ type tree struct {
 	group  int
 	disarm func() // see killAtExit
 	strays *strays
+	bot    *botProcesses
 }
 
 // catchIgnoredSignals catches and discards the signals that this process was started to ignore, as by nohup. A child
@@ -54,7 +56,7 @@ func startTree(cmd *exec.Cmd) (*tree, error) {
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
-	t := &tree{group: cmd.Process.Pid}
+	t := &tree{group: cmd.Process.Pid, bot: newBotProcesses(cmd.Env)}
 	t.strays = &strays{first: t.group, mark: mark, armed: make(map[int]func())}
 	var err error
 	if t.disarm, err = killAtExit(t.group); err != nil {
@@ -90,17 +92,26 @@ func (t *tree) resume() {
 	t.strays.signal(syscall.SIGCONT)
 }
 
-func (t *tree) consumption() (c Consumption) {
-	var mostShared uint64 // processes of one program map the same files, whose pages exist once
-	for _, p := range t.strays.wholeCopy() {
-		c.Processes++
-		shared := min(p.SharedMemory(), p.Memory)
-		mostShared = max(mostShared, shared)
-		c.Memory += p.Memory - shared
+func (t *tree) consumption() Consumption {
+	all := t.strays.wholeCopy()
+	c := Consumption{Processes: len(all), Memory: memoryOf(all)}
+	for _, p := range all {
 		c.CPU += p.CPU
 	}
-	c.Memory += mostShared
+	if own := t.bot.among(all); len(own) < len(all) {
+		c.HelperMemory = c.Memory - min(memoryOf(own), c.Memory)
+	}
 	return c
+}
+
+func memoryOf(processes []proctable.Process) (bytes uint64) {
+	var mostShared uint64 // processes of one program map the same files, whose pages exist once
+	for _, p := range processes {
+		shared := min(p.SharedMemory(), p.Memory)
+		mostShared = max(mostShared, shared)
+		bytes += p.Memory - shared
+	}
+	return bytes + mostShared
 }
 
 // countOthers counts the running processes but the first.

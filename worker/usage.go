@@ -18,6 +18,8 @@ type Consumption struct {
 	Processes int
 	Memory    uint64        // resident, in bytes
 	CPU       time.Duration // since the processes began
+	// HelperMemory is the part of Memory that helper processes have, such as ffmpeg.
+	HelperMemory uint64
 }
 
 // measureWhileRunning measures the copy again and again, until its program exits or is to stop.
@@ -39,6 +41,7 @@ func (p *process) measureWhileRunning() {
 		busy := max(c.CPU-earlierCPU, 0) // an orphan that has ended takes its CPU time with it
 		p.unreported.Store(&link.Usage{
 			Processes: c.Processes, MemoryBytes: c.Memory, CPUPercent: float64(100*busy) / float64(now.Sub(earlier)),
+			HelperBytes: c.HelperMemory,
 		})
 		earlierCPU = c.CPU
 		earlier = now

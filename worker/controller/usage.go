@@ -38,7 +38,7 @@ func (h *Host) noteUsage(supervisor *peer, measured map[uint64]link.Usage) {
 			if c := h.copies[id]; c != nil && c.supervisor == supervisor {
 				c.usage = usage
 				c.worker.NoteCPU(usage.CPUPercent)
-				c.worker.NoteMemory(usage.MemoryBytes)
+				c.worker.NoteMemory(usage.MemoryBytes - min(usage.HelperBytes, usage.MemoryBytes))
 			}
 		})
 	}

@@ -274,6 +274,8 @@ type Usage struct {
 	Processes   int     `json:"processes"`
 	MemoryBytes uint64  `json:"memory_bytes"`
 	CPUPercent  float64 `json:"cpu_percent"` // of one core, since the previous measurement
+	// HelperBytes is the part of MemoryBytes that helper processes have, which worker_max_memory doesn't count.
+	HelperBytes uint64 `json:"helper_bytes,omitempty"`
 }
 
 // ExitedWithZero reports whether an OpEnded says that the program's exit code was 0.

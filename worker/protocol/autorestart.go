@@ -97,7 +97,7 @@ type autoRestart struct {
 	announcedAt int64
 }
 
-// NoteMemory takes a measurement of the memory of all the copy's processes. It is 0 on a system that doesn't tell.
+// NoteMemory takes a measurement of the copy's memory, without its helper processes. It is 0 if that is unknown.
 func (c *WorkerCopy) NoteMemory(bytes uint64) {
 	if bytes > 0 && c.status.state >= fsm.CopyReady {
 		c.autoRestart.memory.note(bytes, c.status.hasServedFor(warmUp, c.now()))

@@ -2,9 +2,12 @@
 
 import asyncio
 import os
+import sys
 
 import discord
 from discord import app_commands
+
+HELPER = "import time; kept = b'x' * 300_000_000; time.sleep(50)"
 
 intents = discord.Intents.default()
 intents.members = True
@@ -19,6 +22,13 @@ async def ping(interaction: discord.Interaction) -> None:
     kept.append(os.urandom(400_000))
     await asyncio.sleep(0.2)
     await interaction.response.send_message("pong")
+
+
+@tree.command()
+async def convert(interaction: discord.Interaction) -> None:
+    await interaction.response.defer()
+    helper = await asyncio.create_subprocess_exec(sys.executable, "-c", HELPER)
+    await interaction.followup.send(f"exit code {await helper.wait()}")
 
 
 @client.event
