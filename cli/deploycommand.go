@@ -54,6 +54,7 @@ func (a *caller) commandForHosts(system string, command []string) ([]string, err
 // deploy, and else leaves out the command, which an older node wouldn't accept.
 func (p *deployPlan) fitTo(base *api.ReleaseSums) error {
 	o := p.options
+	p.runningCommand = base.Command
 	if p.mayBeAnotherCluster(base) {
 		o.Command = nil
 		p.warnf("the nodes keep their own command, which isn't that of %s: --http, or the admin token in the "+

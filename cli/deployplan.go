@@ -33,6 +33,8 @@ type deployPlan struct {
 
 	secrets []string // the files to put among the replicated files
 	offered []string // the files that the user was told of as possible secrets
+	// runningCommand is the command that the bot has before the deploy.
+	runningCommand []string
 }
 
 // answers returns where the user types, or nil without a terminal.
@@ -50,6 +52,9 @@ func (p *deployPlan) decide(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := p.addProgram(); err != nil {
+		return err
+	}
 	needs := slices.Concat(p.decideBuild(ctx), p.decideSecrets(ctx))
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -59,6 +64,18 @@ func (p *deployPlan) decide(ctx context.Context) error {
 			errs.ErrRefused, p.withProgramName(strings.Join(needs, "\n")))
 	}
 	return nil
+}
+
+// addProgram sends the compiled program that the bot's command starts, unless the nodes may make their own.
+func (p *deployPlan) addProgram() error {
+	newest := newestRelease(p.list)
+	if hasCommand(p.options.Install, newest.HasInstall) || hasCommand(p.options.Build, newest.HasBuild) {
+		return nil
+	}
+	if command := wordsOf(p.options.Command); len(command) > 0 {
+		return p.packed.AddProgram(command)
+	}
+	return p.packed.AddProgram(p.runningCommand)
 }
 
 // hasCommand reports whether a new release gets a command: the one that is given, or else the one that is remembered.

@@ -29,7 +29,6 @@ var recipes = []recipe{
 	{"docs/proxy-libraries.md", "disgo", "disgo"},
 	{"docs/proxy-libraries.md", "oceanic.js", "oceanicjs"},
 	{"docs/proxy-libraries.md", "discord.py", "discordpy"},
-	{"README.md", "Use another library", "discordjs"},
 }
 
 // fence matches a block of code with its language.

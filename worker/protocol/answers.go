@@ -53,7 +53,8 @@ func (r *interactionRuns) end(e *Event) {
 	in.run.endedAt = r.now()
 	// A command's listener may have left the work to a promise that it doesn't await. A click or a form is answered
 	// later only by another listener that waits for it, and a listener waits only for the menus of its own copy.
-	mayBeAnsweredLater := in.Kind == origin.Command || r.hasListenerWaitingFor(in)
+	// Without an add-on, an event ends when it is read, which is before its listeners run.
+	mayBeAnsweredLater := in.Kind == origin.Command || r.hasListenerWaitingFor(in) || !r.addons.reportEvents()
 	// Two things make an event final, which means that it must not run again: its listener has thrown, or it waits for
 	// a user. A wait for a user usually has the next stage, runFinalAndReported, so this stage is taken for a throw.
 	hasThrown := e.rerun.stage == runFinal

@@ -173,7 +173,7 @@ func (d *delivery) takeWithoutAddon(v *view, entry *fsm.Entry) bool {
 	if stream == nil || v.needsNoRun(entry) || d.copy.voice.isAboutGhost(entry) {
 		return true
 	}
-	if !v.owns(entry.Pos) {
+	if !v.owns(entry.Pos) || d.copy.interactions.mayHaveUnseenDeferral(v, entry) {
 		return false
 	}
 	isSkipped, isKnown := d.copy.superseding.skipIfOver(v, entry)

@@ -79,12 +79,13 @@ func (p *processes) noteExit(e exit, cause stopCause) {
 }
 
 // failedLogin matches the last output of a program that has sent its key to Discord itself, instead of to the node.
-var failedLogin = regexp.MustCompile(`(?i)(invalid|improper) token|TokenInvalid|\b401\b|discord\.com`)
+var failedLogin = regexp.MustCompile(`(?i)(invalid|improper) token|TokenInvalid|\b(401|4004)\b|discord\.com`)
 
 // explainNoContact returns what to add to the exit's description if the program never connected to the node.
 func explainNoContact(description string) string {
 	if failedLogin.MatchString(description) {
-		return " (botnode's add-on didn't load: keep NODE_OPTIONS and PYTHONPATH, and don't bundle discord.js)"
+		return " (botnode's add-on didn't load: keep NODE_OPTIONS and PYTHONPATH, and don't bundle discord.js; " +
+			"another library has to connect to " + link.EnvURL + ", with the token in " + link.EnvToken + ")"
 	}
 	return " (before the program connected to the node)"
 }

@@ -86,17 +86,22 @@ type runEnd struct {
 func (r *rig) login(ready link.Message, work time.Duration) *program {
 	c := r.started[len(r.started)-1]
 	c.AddLink(nil, link.Message{Process: "main", Confirms: r.addonConfirms})
+	p := r.connect(c, work)
+	p.sendReady(ready)
+	return p
+}
+
+// connect gives a copy its gateway connection.
+func (r *rig) connect(c *WorkerCopy, work time.Duration) *program {
 	from := r.apply(&fsm.BeginCopy{ConsumerRef: c.Ref, ID: c.ID, Now: r.wall()}).Version
 	r.m.View(func(_ uint64, s *fsm.State) {
 		c.Begin(Origin{From: from, Last: s.Bot(c.Ref.Bot).LastPos, KeyPrefix: "k"})
 	})
 	_, _ = c.AddStream(r.now, nil, Identify{Shards: 1, Passes: func(*fsm.Entry) bool { return true }})
-	p := &program{
+	return &program{
 		rig: r, copy: c, work: work, tick: time.Millisecond,
 		got: map[string]int{}, paced: map[uint64]bool{},
 	}
-	p.sendReady(ready)
-	return p
 }
 
 func (p *program) sendReady(m link.Message) {
@@ -183,4 +188,14 @@ func newOutage(settings link.Settings) *rig {
 	r.exit(p.copy)
 	r.run(time.Second)
 	return r
+}
+
+// loginWithoutAddon has the newest copy log in as a library does that botnode has no add-on for.
+func (r *rig) loginWithoutAddon() *program {
+	c := r.started[len(r.started)-1]
+	_, _, _ = c.Identify()
+	r.run(0)
+	p := r.connect(c, time.Hour) // so that it reports the end of no event
+	p.pass(0)
+	return p
 }

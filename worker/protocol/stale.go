@@ -82,9 +82,12 @@ func (r *interactionRuns) skipIfStale(v *view, e *fsm.Entry) bool {
 // node may be seconds behind the log, and then has not applied the deferral's record yet. The copy holds such an event
 // until the node has applied all that was committed by the interaction's deadline. Later events don't wait for the held
 // event. If they did, a steady stream of commands could keep the copy three seconds behind for good.
+//
+// A copy without an add-on can't hold an event, so there later events do wait. They wait only for the log, and not for
+// a deadline that is still to come.
 func (r *interactionRuns) mayHaveUnseenDeferral(v *view, e *fsm.Entry) bool {
 	in := r.interaction(e)
-	if in == nil || !r.addons.reportEvents() || !v.bot.WorkerDefers() {
+	if in == nil || !v.bot.WorkerDefers() {
 		return false
 	}
 	hasRecord := v.bot.Deferral(in.recordName).Type != 0
@@ -97,6 +100,9 @@ func (r *interactionRuns) mayHaveUnseenDeferral(v *view, e *fsm.Entry) bool {
 	h := r.host
 	// lastChance is when Discord's three seconds for this interaction end, on this node's monotonic clock.
 	lastChance := h.at.Now - millis(h.at.Wall-e.At) + answerWindow
+	if !r.addons.reportEvents() {
+		lastChance -= answerWindow - staleAfter
+	}
 	return !h.hasAppliedAllOf(lastChance)
 }
 

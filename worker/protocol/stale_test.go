@@ -13,10 +13,17 @@ import (
 // The worker's node is behind the log: it applies a command when that is four seconds old, and has yet to apply what
 // other nodes have done about it.
 func TestOldCommandIsSkippedOnlyIfNoNodeHasDeferredIt(t *testing.T) {
+	t.Run("with an add-on", func(t *testing.T) {
+		testOldCommand(t, func(r *rig) *program { return r.login(link.Message{}, 0) })
+	})
+	t.Run("without", func(t *testing.T) { testOldCommand(t, (*rig).loginWithoutAddon) })
+}
+
+func testOldCommand(t *testing.T, login func(*rig) *program) {
 	for _, deferred := range []bool{true, false} {
 		r := newRigWith(link.Settings{Defer: true})
 		r.connectShard()
-		p := r.login(link.Message{}, 0)
+		p := login(r)
 		p.pass(time.Second)
 		r.onSync = func() {
 			if deferred {
@@ -72,5 +79,21 @@ func TestCommandThatHasExpiredInAnOutageIsSkipped(t *testing.T) {
 		if ran := len(r.began) == 1; ran != tc.runs || (r.skipped == 1) == tc.runs {
 			t.Errorf("%s: it has begun %d times, and was skipped %d times", name, len(r.began), r.skipped)
 		}
+	}
+}
+
+func TestSlowAnswerIsDeferredWithoutAnAddon(t *testing.T) {
+	for _, fields := range []string{`"type":2,"data":{"name":"x"},`, `"type":5,"data":{"custom_id":"x"},`} {
+		r := newRigWith(link.Settings{Defer: true})
+		r.connectShard()
+		p := r.loginWithoutAddon()
+		p.pass(time.Second)
+		r.commitWith(discord.EventInteractionCreate, r.now, `"application_id":"7","token":"t",`+fields)
+		p.pass(staleAfter)
+		r.m.View(func(_ uint64, s *fsm.State) {
+			if record := s.Bot("default").Deferral(fsm.DeferralName("t")); record.Type == 0 || len(r.began) != 1 {
+				t.Errorf("%s has begun %d times, and has the record %+v", fields, len(r.began), record)
+			}
+		})
 	}
 }

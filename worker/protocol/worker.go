@@ -213,10 +213,7 @@ func (c *WorkerCopy) reportDescription(v *view) {
 	if !v.state.Allows(fsm.KindDescribeCopy) || !c.host.committed(c.describeCall) {
 		return
 	}
-	cmd := fsm.DescribeCopy{
-		ConsumerRef: c.Ref, ID: c.ID, Lingers: c.lingering.staysFor,
-		Defers: c.settings.Defer && c.addons.reportEvents(),
-	}
+	cmd := fsm.DescribeCopy{ConsumerRef: c.Ref, ID: c.ID, Lingers: c.lingering.staysFor, Defers: c.settings.Defer}
 	if cmd.Changes(v.consumer, &v.me) {
 		c.describeCall = c.host.propose(new(cmd))
 	}

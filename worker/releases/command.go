@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"path"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 
+	"github.com/botnode/botnode/internal/workerfiles/compiled"
 	"github.com/botnode/botnode/internal/workerfiles/filekind"
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
 	"github.com/botnode/botnode/worker"
@@ -39,6 +41,28 @@ func (x *install) checkCommand() error {
 	}
 	x.progress.print(x.worker.Hide(err.Error()))
 	return errCommand
+}
+
+// checkProgram fails if the bot's command starts a compiled program of the release that this machine can't run. Its
+// start would only say "exec format error", or that the file doesn't exist.
+func (x *install) checkProgram() error {
+	first := x.worker.Command[0]
+	name, isInside := withinHome(x.project.home, first)
+	if !isInside || !strings.Contains(first, "/") {
+		return nil
+	}
+	target, isCompiled := compiled.TargetOf(filepath.Join(x.dir, name))
+	if !isCompiled {
+		return nil
+	}
+	if err := target.Check(runtime.GOOS, runtime.GOARCH); err != nil {
+		return err
+	}
+	if filepath.IsAbs(target.Loader) && !exists(target.Loader) {
+		return fmt.Errorf("the bot's program needs the C library of %q, which the server lacks; "+
+			"link it statically, in Go with `CGO_ENABLED=0 go build`", target.Loader)
+	}
+	return nil
 }
 
 // has reports whether a path of the bot's command leads to a file.

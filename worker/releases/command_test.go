@@ -72,3 +72,11 @@ func TestACommandThatCannotStartFailsTheInstall(t *testing.T) {
 		}
 	}
 }
+
+func TestAProgramForAnotherSystemFailsTheInstall(t *testing.T) {
+	b := newBed(t)
+	got := b.await(b.send(files{"bot": "MZ\x90\x00"}, running("./bot")), fsm.InstallFailed)
+	if !strings.Contains(got.Why, "compiled for Windows") || !strings.Contains(got.Why, "go build`") {
+		t.Errorf("%+v", got)
+	}
+}

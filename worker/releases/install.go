@@ -99,7 +99,7 @@ func (x *install) fill(ctx context.Context, folder string) (err error) {
 	if err := cmp.Or(err, x.takeBack()); err != nil {
 		return err
 	}
-	if err := x.checkCommand(); err != nil {
+	if err := cmp.Or(x.checkProgram(), x.checkCommand()); err != nil {
 		return err
 	}
 	if err := botfiles.RecordContents(x.dir, x.release.Set); err != nil {

@@ -85,23 +85,3 @@ func CommandForNodes(system, dir string, command []string) ([]string, error) {
 	}
 	return fitted, nil
 }
-
-// CheckCommand refuses a command that runs on the user's computer, but wouldn't in the release.
-func (r *Packed) CheckCommand(command []string) error {
-	for f := range r.Set.All() {
-		for i, word := range command {
-			name := path.Clean(word)
-			isProgram := i == 0 && strings.Contains(word, "/")
-			if isProgram && name == f.Path && f.Kind == fileset.Regular {
-				return errs.WithHint(fmt.Errorf("%s isn't executable", name),
-					fmt.Sprintf("run `chmod +x %s`, or on Windows `git add --chmod=+x %[1]s`", name))
-			}
-			isScript := filekind.Is(name, filekind.Source|filekind.Script)
-			if isScript && strings.EqualFold(name, f.Path) && r.Set.Get(name) == nil {
-				return errs.WithHint(fmt.Errorf("the command has %s, but the file is called %s", name, f.Path),
-					"write it as the file is called: on Linux, capital and small letters differ")
-			}
-		}
-	}
-	return nil
-}
