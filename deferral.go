@@ -48,11 +48,11 @@ func AutoDefer(ephemeral bool) Option {
 // planDeferral arranges for the event's interaction to be deferred unless it is answered in time. gate, if not nil, is
 // asked just before the deferral is sent, and can report that this run is over.
 func (c *Context) planDeferral(h *handler, gate func() error) {
-	if c.handler != InteractionsHandler || c.isAutocomplete() {
+	if c.handler != InteractionsHandler {
 		return
 	}
 	age := c.rt.wallFor(c.entry).Sub(time.UnixMilli(c.entry.At))
-	if !h.autoDefer && !c.defersWithoutOption(age) {
+	if !c.getsDeferral(h, age) {
 		return
 	}
 	// Without AutoDefer the deferral is a private message. The answer isn't known yet, and a public deferral would show
@@ -81,6 +81,28 @@ func (c *Context) planDeferral(h *handler, gate func() error) {
 	if sent && h.autoDefer {
 		c.api.OnDeferred()
 	}
+}
+
+// checkEarlierCrash returns a final error if an earlier attempt has crashed its process. Finding that out may take
+// seconds, which the planned deferral covers. An interaction without one waits only while it can still be answered.
+func (c *Context) checkEarlierCrash(h *handler, crashes shard.CrashGate) error {
+	if crashes == nil {
+		return nil
+	}
+	age := c.Age()
+	mayExpire := c.entry.Type == discord.EventInteractionCreate && age < interactions.AnswerWindow
+	if mayExpire && !c.getsDeferral(h, age) {
+		return crashes.BeforeRerun(c.timeToDeferral(deferral.After) - age)
+	}
+	return crashes.BeforeRerun(shard.RestartWait)
+}
+
+// getsDeferral reports whether the event is an interaction that botnode defers for its handler, at this age.
+func (c *Context) getsDeferral(h *handler, age time.Duration) bool {
+	if c.handler != InteractionsHandler || c.isAutocomplete() {
+		return false
+	}
+	return h.autoDefer || c.defersWithoutOption(age)
 }
 
 // surviveDeletedDeferral lets a run answer even if somebody has deleted the public "thinking" of AutoDefer, as a

@@ -273,6 +273,9 @@ func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 		c.reply.private.Store(h.ephemeral)
 		c.surviveDeletedDeferral(h)
 		c.planDeferral(h, d.Gate)
+		if err := c.checkEarlierCrash(h, d.Crashes); err != nil {
+			return shard.Outcome{Err: err}
+		}
 		return c.run(h, func() error { return attempt.Wait(ctx) })
 	})
 	failed = !done
@@ -401,11 +404,11 @@ func (rt *runtime) checkAnswered(c *Context) {
 // lead runs while this node leads the cluster. It registers the program's commands with
 // Discord, and drops the dead letters of expired interactions and old refusals.
 func (rt *runtime) lead(ctx context.Context, n *node.Node, log *zap.Logger) {
-	skips := func(name string, e *fsm.Entry, now time.Time) bool {
+	expired := func(name string, e *fsm.Entry, now time.Time) bool {
 		h := rt.bot.handlerFor(e, name)
-		return h != nil && h.skips(e, false, now)
+		return h != nil && !h.anyAge && interactions.Expired(e, now)
 	}
-	sweeper := interactions.Sweeper{Bot: rt.name, Node: n, Log: log, Skips: skips}
+	sweeper := interactions.Sweeper{Bot: rt.name, Node: n, Log: log, Expired: expired}
 	rt.jobs.Go(func() { sweeper.Run(ctx) })
 	rt.jobs.Go(func() { refusal.Sweep(ctx, n, rt.name) })
 	syncer := commands.Syncer{Bot: rt.name, Node: n, Log: log, Guilds: rt.bot.guilds, Defined: rt.bot.definitions()}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -19,6 +20,7 @@ import (
 	"github.com/botnode/botnode/internal/storage/datakey"
 	"github.com/botnode/botnode/internal/system/crash"
 	"github.com/botnode/botnode/internal/system/gctune"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/backup"
@@ -87,6 +89,10 @@ func (a *starter) command() *cobra.Command {
 			if err != nil {
 				return err
 			}
+			if a.o.Host == nil && text(cmd.Flags(), "deployed-as") != "" {
+				// Such a service restarts after exit code 2 too. All goroutines' stacks would flood `botnode logs`.
+				debug.SetTraceback("single")
+			}
 			cfg.anchorPaths(workDir)
 			if err := cfg.readAcceptDeploys(cmd.Flags(), command); err != nil {
 				return err
@@ -145,7 +151,7 @@ func (a *starter) start(ctx context.Context, c *startConfig) error {
 		heap = backup.LimitHeap()
 		tuning, stopTuning := context.WithCancel(ctx)
 		defer stopTuning()
-		go gctune.Tune(tuning)
+		go gctune.Tune(tuning, fileset.BlockSize)
 	}
 	if err := r.unlessFatal(func() error { return r.begin(c) }); err != nil {
 		return classify(explainDataDir(r.log, err))
@@ -183,6 +189,7 @@ func (r *running) processOptions(c *startConfig) process.Options {
 	n := c.node
 	n.Logger = r.log
 	n.Fatal = r.die
+	n.CaptureCrashes = r.host == nil
 	n.Inspect = c.self.files
 	n.ForgetLog = c.self.log.Clear
 	return process.Options{
@@ -335,7 +342,7 @@ func (r *running) shutdown(signals <-chan os.Signal, stop func(context.Context) 
 // stateFiles are what a node keeps in its data directory.
 var stateFiles = []string{
 	"wal", "raft.db", "snapshots", "extent", "vote.json", "restoring.json", "recovery.json", "node.json", "founding",
-	trust.FileName, datakey.FileName, redirectFile,
+	trust.FileName, datakey.FileName, redirectFile, crash.FileName, crash.UnreportedFileName,
 	report.AnsweredFile, report.SeriesFile, why.StoriesDir, logs.Dir, forget.PurgedFile, survey.ProvenFile,
 }
 

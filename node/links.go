@@ -17,6 +17,9 @@ func (n *Node) onLink(e transport.LinkEvent) {
 	r := n.raft.Load()
 	switch e.State {
 	case transport.Dead:
+		if !n.peers.Stopped(peer) {
+			n.manager.NoteUnplannedEnd(peer)
+		}
 		n.bots.SetReachable(e.Peer.ID, false)
 		n.peers.DropLink(e.Peer.ID)
 		n.log.Info("another node's process has exited",

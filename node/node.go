@@ -86,6 +86,7 @@ type Node struct {
 	stopErr  error
 	killed   bool // set under stopOnce
 
+	lastCrash  lastCrash
 	envSecrets envSecrets // see Hide
 	stoodDown  []string   // the folders of abandoned clusters: see findStoodDown
 }
@@ -112,6 +113,7 @@ func New(o Options) (_ *Node, err error) {
 		n.recorder.AnsweredBefore(report.LastAnswered(n.o.stateDir()))
 	}
 	n.log = n.log.WithOptions(zap.WrapCore(func(to zapcore.Core) zapcore.Core { return n.recorder.Log(to, n.Hide) }))
+	n.captureCrashes()
 	n.openState()
 	if err := n.openKeys(); err != nil {
 		return nil, err
@@ -183,6 +185,7 @@ func (n *Node) ClusterID() string { return n.clusterID.Get() }
 // Start opens the cluster port, then starts the background work.
 func (n *Node) Start() error {
 	n.transport.Start()
+	n.announceCrashedRun()
 	if err := n.gossip.Start(); err != nil {
 		return err
 	}
@@ -209,7 +212,7 @@ func (n *Node) Start() error {
 		eraser.Follow, eraser.FollowAges,
 		n.backups.Run, n.warnIfNotHeld, n.encryptExisting,
 		n.stories.Write, n.stories.FollowBots, n.logs.Write,
-		n.errorList.Run, n.newAlerter().Run, n.newHeartbeat().Run,
+		n.errorList.Run, n.reportLastCrash, n.newAlerter().Run, n.newHeartbeat().Run,
 		n.keys.Follow, n.keys.CloseRemoved,
 	} {
 		n.run(follow)

@@ -178,6 +178,7 @@ func (n *Node) makeManager() {
 		RenewSilent: n.o.RenewSilent, MaxBacklog: n.o.MaxBacklog, OnFull: n.backlog.full, Slots: n.o.Workers,
 		HandlerTimeout: n.o.HandlerTimeout, Metrics: n.o.Metrics, Observer: n.recorder, Logger: n.log,
 		Stories: n.record, StoryText: n.o.Stories.Text, Stopped: n.peers.Stopped, Linked: n.peers.Linked,
+		CapturesCrashes: n.o.CaptureCrashes,
 	})
 }
 

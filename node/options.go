@@ -41,6 +41,8 @@ type Bot struct {
 	// HasWorker says that the process runs a worker for the bot. A new bot's first session then waits a little for
 	// the worker's intents.
 	HasWorker bool
+	// InGo says that Program is an author's, and not one of the stock binary's.
+	InGo bool
 	Program
 }
 
@@ -158,6 +160,9 @@ type Options struct {
 	Bots          []*Bot
 	Compression   gateway.Compression
 	Timeouts      consensus.Timeouts
+	// CaptureCrashes has a crash of the process written to DataDir, and reported at the next start. It is for a node
+	// that has its process to itself.
+	CaptureCrashes bool
 	// Memory, if set, replaces DataDir: for tests of a bot.
 	Memory *Memory
 	// Network makes the sockets to other nodes and to Discord; nil for the machine's network. The admin
@@ -169,6 +174,8 @@ type Options struct {
 	// RenewSilent makes a shard of this node begin a new session if it stops getting a kind of event
 	// that other shards still get.
 	RenewSilent bool
+	// Variables are a Go bot's environment variables whose values the node hides, as NAME=value.
+	Variables []string
 	// RequireIntents stops a shard of this node if Discord takes a privileged intent away.
 	RequireIntents bool
 	// NoRoutePauses sends each request, however often Discord has refused its route, and waits for any slow mode.

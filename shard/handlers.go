@@ -33,6 +33,8 @@ type Delivery struct {
 	Steps StepGate
 	// Attempts says whether a failure would be final. Like Steps, it is nil in the Delivery of a Failure.
 	Attempts Attempts
+	// Crashes is asked before the program's function is called. It is nil if there is nothing to ask.
+	Crashes CrashGate
 	// Extend gives the run the given time from now on, if it has less left. It is nil unless the entry is an
 	// interaction and the handler has no Timeout of its own.
 	Extend func(time.Duration)

@@ -43,7 +43,7 @@ func (x *execution) invoke() (out Outcome, err error) {
 		inv.waits.promote()
 	}
 	inv.starting.Done()
-	out, panicked := x.callHandler(traced, Delivery{
+	out, panicked := x.callLabelled(traced, Delivery{
 		Entry: x.run.Entry, Handler: name, Attempt: x.run.Attempt, Repeat: x.run.Repeat || x.invokedBefore,
 		Excused: x.run.Excused, Urgent: x.urgent, Waits: &inv.waits,
 		Gate: x.gate, Steps: x, Attempts: x, Extend: x.extender(ctx), Notes: notes,

@@ -39,6 +39,7 @@ type Manager struct {
 	locks   *lockTable
 	silence *silenceMonitor
 	spares  spares
+	crashes crashes
 
 	stories     *stories
 	handlerLogs logthrottle.Log[handlerLogKey] // rate-limits log lines about handlers

@@ -33,6 +33,7 @@ const (
 	msgSilent      = "silent"   // target to owner: since when has the shard been silent?
 	msgFlush       = "flush"    // any node to owner: commit the events that you have read
 	msgSendGateway = "speak"    // any node to owner: send a payload on the gateway connection
+	msgCrashed     = "crashed"  // starting node to all: this run has crashed my last process
 )
 
 // message is sent from node to node. It is only advice: state changes only by commands.
@@ -47,6 +48,7 @@ type message struct {
 	Leaving bool         `json:"leaving,omitempty"`
 	Quiet   bool         `json:"quiet,omitempty"` // the sender isn't fresh
 	Term    uint64       `json:"term,omitempty"`  // the sender's Raft term: see Cluster.Term
+	Run     string       `json:"run,omitempty"`   // a value of RunLabel
 
 	Op   discord.Opcode  `json:"op,omitempty"`
 	Data json.RawMessage `json:"data,omitempty"`
@@ -145,6 +147,9 @@ func (m *Manager) handlePermitRequest(msg message) ([]byte, error) {
 func (m *Manager) handleNotice(msg message) error {
 	ref := fsm.ShardRef{Bot: msg.Bot, Shard: msg.Shard}
 	switch msg.Kind {
+	case msgCrashed:
+		m.crashes.addRun(crashedRun{label: msg.Run, node: msg.Node.ID})
+		return nil
 	case msgPrepared:
 		return m.lead.updateAndPlan(func(l *protocol.Leader) error {
 			l.Prepared(msg.Bot, msg.Shard, msg.Epoch)

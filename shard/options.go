@@ -139,6 +139,8 @@ type Options struct {
 	Stopped func(fsm.NodeRef) bool
 	// Linked reports whether another node's process is known to be alive. May be nil.
 	Linked func(fsm.NodeRef) bool
+	// CapturesCrashes says that a node calls AnnounceCrashedRun after a crash, so that it is worth waiting for.
+	CapturesCrashes bool
 	// Hide removes secrets from the errors and panics of handlers. May be nil.
 	Hide func(string) string
 	// Observer may be nil.

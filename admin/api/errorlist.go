@@ -11,7 +11,7 @@ const (
 	ErrorCaught   = "caught"   // a worker printed or logged an error, and went on
 	ErrorDied     = "died"     // an exception ended a loop, a task or a thread of a worker
 	ErrorPanicked = "panicked" // a Go handler panicked
-	ErrorCrashed  = "crashed"  // a worker's process ended unplanned
+	ErrorCrashed  = "crashed"  // a worker's process ended unplanned, or a node crashed
 	ErrorRefused  = "refused"  // Discord refused a request
 	// ErrorInterrupted is an end of a worker's process that was no crash of the program, and has interrupted events.
 	ErrorInterrupted = "interrupted"

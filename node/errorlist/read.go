@@ -52,6 +52,9 @@ func describe(bot string, g *fsm.ErrorGroup, generation uint64) api.ErrorGroup {
 		ID: g.ID, AtMS: g.Last, Kind: api.HappenedWarning, Bot: bot, Code: logCodes[g.Kind], Message: g.Title,
 		Handler: g.Handler, Error: g.Text, Stack: g.Stack, Times: int(g.Count),
 	}
+	if g.Title == nodeCrashTitle {
+		latest.Code = "node_crashed"
+	}
 	if n := len(g.Nodes); n > 0 {
 		latest.Node = g.Nodes[n-1]
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/botnode/botnode/internal/testkit/testcluster"
 )
 
-func TestMain(m *testing.M) { os.Exit(testcluster.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(testcluster.Main(m, crashingBot)) }
 
 // cluster has this package's own verbs, too.
 type cluster struct{ *testcluster.Cluster }

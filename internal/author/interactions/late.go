@@ -21,3 +21,8 @@ const TokenWindow = fsm.InteractionLife * time.Millisecond
 func Late(e *fsm.Entry, now time.Time) bool {
 	return e.Type == discord.EventInteractionCreate && now.Sub(time.UnixMilli(e.At)) > AnswerWindow
 }
+
+// Expired reports whether an entry is an interaction that can't be answered even if it was deferred.
+func Expired(e *fsm.Entry, now time.Time) bool {
+	return e.Type == discord.EventInteractionCreate && now.Sub(time.UnixMilli(e.At)) > TokenWindow
+}

@@ -24,14 +24,14 @@ type Node interface {
 	Command(ctx context.Context, cmd fsm.Command) (fsm.Result, error)
 }
 
-// Sweeper drops the dead letters of interactions that a retry would skip as too old. Such dead letters come from the
+// Sweeper drops the dead letters of interactions that a retry could no longer answer. Such dead letters come from the
 // death of a node, or from a node of an older version. A handler that merely fails leaves none.
 type Sweeper struct {
 	Bot  string // the bot's name
 	Node Node
 	Log  *zap.Logger
-	// Skips reports whether a handler would skip an entry.
-	Skips func(handler string, e *fsm.Entry, now time.Time) bool
+	// Expired reports whether an entry has become useless to a handler.
+	Expired func(handler string, e *fsm.Entry, now time.Time) bool
 }
 
 // Run looks at the dead letters every minute until ctx ends.
@@ -79,7 +79,7 @@ func (s *Sweeper) unanswerable(from uint64, now time.Time) (found []uint64, next
 				more = true
 				return
 			}
-			wouldRun := func(name string) bool { return !s.Skips(name, d.Entry, now) }
+			wouldRun := func(name string) bool { return !s.Expired(name, d.Entry, now) }
 			if d.Entry.Type == discord.EventInteractionCreate && !slices.ContainsFunc(d.Entry.Handlers, wouldRun) {
 				found = append(found, d.Entry.Pos)
 			}

@@ -66,7 +66,9 @@ func TestLettersThatNobodyCanAnswerGo(t *testing.T) {
 		kind string
 		at   int64
 	}{
-		{"INTERACTION_CREATE", now - 10_000}, {"MESSAGE_CREATE", now - 10_000}, {"INTERACTION_CREATE", now + 60_000}, {"INTERACTION_CREATE", now - 10_000},
+		{"INTERACTION_CREATE", now - 16*60_000}, {"MESSAGE_CREATE", now - 16*60_000},
+		{"INTERACTION_CREATE", now - 14*60_000}, // it may have been deferred
+		{"INTERACTION_CREATE", now - 16*60_000},
 	} {
 		s := int64(i + 2)
 		must(&fsm.Events{Bot: "b", Shard: shard, Epoch: 1, SID: "s", Prev: s - 1, At: e.at, Evs: []fsm.Event{{S: s, Type: e.kind, Raw: []byte("{}")}}})
@@ -79,8 +81,8 @@ func TestLettersThatNobodyCanAnswerGo(t *testing.T) {
 		must(&fsm.Fail{Bot: "b", Shard: shard, Pos: entry.Pos, Runner: joe, Failed: []fsm.HandlerError{{Handler: "plain", Err: "no", Limit: 1}}})
 	}
 	patient := int64(5)
-	l := Sweeper{Bot: "b", Node: c, Log: zap.NewNop(), Skips: func(_ string, e *fsm.Entry, now time.Time) bool {
-		return e.S != patient && Late(e, now)
+	l := Sweeper{Bot: "b", Node: c, Log: zap.NewNop(), Expired: func(_ string, e *fsm.Entry, now time.Time) bool {
+		return e.S != patient && Expired(e, now)
 	}}
 	if n := l.drop(t.Context()); n != 1 || !slices.Equal(c.left(), []int64{3, 4, 5}) {
 		t.Errorf("%d dropped, left are those of the events %v", n, c.left())
