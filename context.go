@@ -185,7 +185,7 @@ func (c *Context) Logger() *slog.Logger {
 	if c.command != "" {
 		fields = append(fields, zap.String("command", c.command))
 	}
-	return slog.New(zapslog.NewHandler(c.rt.log().With(fields...).Core()))
+	return slog.New(zapslog.NewHandler(c.rt.log().With(fields...).Core(), zapslog.WithName(programLogger)))
 }
 
 // Position returns the event's position in the bot's journal.

@@ -42,7 +42,7 @@ func (t *Task) Cache() *Cache { return t.bot.Cache() }
 
 // Logger returns the node's logger, with a field for the bot.
 func (t *Task) Logger() *slog.Logger {
-	return slog.New(zapslog.NewHandler(t.bot.rt.Load().log().Core()))
+	return slog.New(zapslog.NewHandler(t.bot.rt.Load().log().Core(), zapslog.WithName(programLogger)))
 }
 
 // Fence returns the fencing token of the task's lock, 0 without a lock. If two tasks
@@ -241,3 +241,6 @@ func (rt *runtime) finish(ctx context.Context) {
 	}
 	rt.jobs.Finish(ctx, hooks)
 }
+
+// programLogger names the logger of the bot's own lines, by which `botnode logs` tells them from the node's.
+const programLogger = "program"

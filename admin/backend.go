@@ -31,8 +31,9 @@ type Backend struct {
 	// Archive and Catalog reach the backups that have been saved.
 	Archive Archive
 	Catalog Catalog
-	// TokenComparer may be nil.
+	// TokenComparer and Programs may be nil.
 	TokenComparer TokenComparer
+	Programs      Programs
 	// Explainer tells what became of events; nil for a node that keeps no stories.
 	Explainer Explainer
 	// Execs runs the commands of `botnode exec`; nil for a node that offers none.

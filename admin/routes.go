@@ -94,6 +94,8 @@ func (s *Server) routes() []route {
 		{"GET /why", fsm.AdminRead, whyRoutes{b.Explainer}.get},
 		{"GET /config", fsm.AdminRead, getConfig},
 		{"PUT /config", fsm.AdminOperate, putConfig},
+		{"GET /program", fsm.AdminRead, programRoutes{b.Programs}.get},
+		{"POST /program/requirements", fsm.AdminOperate, programRoutes{b.Programs}.meetRequirements},
 		{"POST /alert-webhook", fsm.AdminAll, webhookRoutes(s.log).set},
 		{"DELETE /alert-webhook", fsm.AdminAll, webhookRoutes(s.log).drop},
 		{"POST /heartbeat-url", fsm.AdminAll, heartbeatRoutes(s.log).set},

@@ -228,15 +228,12 @@ func (a *app) command() *cobra.Command {
 		logsCommand(a.caller),
 		envCommands{a.caller}.command(),
 		snapshots.unhold(),
-		a.execCommand(),
+		a.execCommand(), a.setupCommand(),
 		workerCommands{a.caller}.stop(), workerCommands{a.caller}.resume(), workerCommands{a.caller}.restart(),
 	} {
 		if !a.o.hasExtra(c.Name()) { // an author's command may have had the name first
 			root.AddCommand(c)
 		}
-	}
-	if len(a.o.Programs) == 0 && !a.o.hasExtra("setup") { // a bot in Go isn't a worker
-		root.AddCommand(a.setupCommand())
 	}
 	a.versionFlag(root)
 	normalizeFlagValues(root)

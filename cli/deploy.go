@@ -90,7 +90,9 @@ func (a deployCommands) deploy() *cobra.Command {
 			"and to run the build script of package.json.\n\n" +
 			"Returns when the release serves. Exits with 4 if it fails to install, with 5 if it doesn't get ready, " +
 			"with 6 if it keeps crashing during --watch, and with 7 if its migration fails. " +
-			"The deploy continues if the command is interrupted.",
+			"The deploy continues if the command is interrupted.\n\n" +
+			"A bot of the Go framework is built on this computer, and replaces one node after the other, over ssh. " +
+			"If that is interrupted, run it again.",
 		Example:     "  BOTNODE_ADMIN_TOKEN_FILE=deploy-token botnode deploy --build 'npm run build' --watch 1m",
 		Annotations: map[string]string{takesBotFolder: ""},
 	}

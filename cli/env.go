@@ -60,7 +60,7 @@ func (a envCommands) show(env api.Env) {
 	for _, name := range slices.Compact(names) {
 		v, isVariable := variables[name]
 		setAt := "-"
-		if isVariable {
+		if v.SetMS != 0 {
 			setAt = time.UnixMilli(v.SetMS).Local().Format(time.DateTime)
 		}
 		value := "hidden"
@@ -90,7 +90,8 @@ func (a envCommands) change(
 	c *cobra.Command, read func(context.Context, []string) (api.EnvChange, error),
 ) *cobra.Command {
 	c.Long += "\n\nThe bot is restarted once for all variables. Exits with 1 if its new process fails to start; " +
-		"the change stays. Needs the right deploy, and nodes with --accept-deploys."
+		"the change stays. Needs the right deploy, and nodes with --accept-deploys. " +
+		"The nodes of a bot in Go restart one at a time, and if one fails, the change is undone, with exit code 5."
 	c.Args = cobra.ArbitraryArgs
 	noRestart := c.Flags().Bool("no-restart", false, "leave the bot running; it gets the change at its next start")
 	c.Flags().Duration("timeout", 10*time.Minute, "how long to wait in all")
@@ -124,6 +125,20 @@ func (a envCommands) send(ctx context.Context, client *api.Client, change api.En
 	if err != nil {
 		return err
 	}
+	a.tellOfChange(&change)
+	a.tellOfEnvFile(ctx, client, &change)
+	if changed.Version == 0 {
+		a.printf("the bot gets the change at its next start\n")
+		return nil
+	}
+	if err := workerCommands(a).followStart(ctx, client, changed.Version, begun); err != nil {
+		a.warnf("the change stays; `botnode env set` or `botnode env unset` corrects it\n")
+		return err
+	}
+	return nil
+}
+
+func (a envCommands) tellOfChange(change *api.EnvChange) {
 	names := slices.Sorted(maps.Keys(change.Set))
 	if len(names) > 0 {
 		a.printf("set: %s\n", visible(strings.Join(names, ", ")))
@@ -136,14 +151,4 @@ func (a envCommands) send(ctx context.Context, client *api.Client, change api.En
 				"run `botnode bot-token set`\n", visible(name))
 		}
 	}
-	a.tellOfEnvFile(ctx, client, &change)
-	if changed.Version == 0 {
-		a.printf("the bot gets the change at its next start\n")
-		return nil
-	}
-	if err := workerCommands(a).followStart(ctx, client, changed.Version, begun); err != nil {
-		a.warnf("the change stays; `botnode env set` or `botnode env unset` corrects it\n")
-		return err
-	}
-	return nil
 }

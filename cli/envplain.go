@@ -30,7 +30,7 @@ func (a envCommands) plain() *cobra.Command {
 		}
 		a.printf("plain from now on: %s\n", visible(strings.Join(names, ", ")))
 		for _, name := range names {
-			if !hasVariable(&env, name) && !slices.Contains(env.File, name) {
+			if !a.target.inGo && !hasVariable(&env, name) && !slices.Contains(env.File, name) {
 				a.warnf("neither the variables nor the replicated .env have %s; "+
 					"`botnode env hide %[1]s` takes it back\n", visible(name))
 			}

@@ -35,8 +35,8 @@ var workerEveryday = everyday{
 // authorEveryday is for the binary of a bot in Go.
 var authorEveryday = everyday{
 	commands: []commandGroup{
-		{"Run the bot", []string{"dev", "start"}},
-		{"See how it is doing", []string{"status", "errors", "why", "events", "doctor", "console"}},
+		{"Run the bot", []string{"dev", "start", "setup", "deploy", "rollback", "env"}},
+		{"See how it is doing", []string{"status", "logs", "errors", "why", "events", "doctor", "console"}},
 		{"Manage its data and settings", []string{"kv", "timer", "dead-letter", "config", "backup"}},
 	},
 	startFlags: []string{

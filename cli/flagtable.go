@@ -60,6 +60,11 @@ var botFlags = []flagDef{
 		usage: "fail REST requests without sending them when Discord has rejected their route five times in a row, " +
 			"or when a channel's slow mode would cause a long wait. " +
 			"If false, send every request, and wait for slow mode"},
+	{scope: scopeStart, name: "deployed-as", value: "NAME", def: "",
+		usage: "set by botnode setup for a bot in Go: the build's name, which the node shows as its version. " +
+			"A panic then prints one stack, and exits with 2"},
+	{scope: scopeStart, name: "secret-env", value: "NAME,...", def: []string(nil),
+		usage: "environment variables of a bot in Go whose values are hidden in its errors and stories"},
 	{scope: scopeStart, name: "require-intents", def: false,
 		usage: "stop this node's shards if Discord revokes a privileged intent, instead of continuing without it"},
 }

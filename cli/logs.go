@@ -62,7 +62,11 @@ func logsCommand(a *caller) *cobra.Command {
 		if err := r.readFlags(fs); err != nil {
 			return err
 		}
-		err := r.run(ctx, client)
+		run := r.run
+		if a.target.inGo {
+			run = r.readJournals
+		}
+		err := run(ctx, client)
 		if r.follow && ctx.Err() != nil {
 			return nil //nolint:nilerr // an interrupt is how following ends
 		}
@@ -235,6 +239,8 @@ func (r *logsRun) explainSilence() {
 		if r.query.Grep != "" {
 			r.warnf(hintHidden + "\n")
 		}
+	} else if r.target.inGo {
+		r.warnf("the journals of the hosts have no output of the bot\n")
 	} else {
 		r.warnf("no output is stored; only that of a worker is kept, and a Go bot's is in the log of its node\n")
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"net"
 	"os"
 	"path/filepath"
@@ -30,13 +31,17 @@ func (a *starter) nodeOptions(fs *pflag.FlagSet) (node.Options, error) {
 		ClusterAddr: text(fs, "cluster-addr"), AdvertiseAddr: text(fs, "advertise-addr"),
 		Bootstrap: boolFlag(fs, "bootstrap"), Join: list(fs, "join"), BootstrapExpect: count(fs, "bootstrap-expect"),
 		SyncNodes: list(fs, "sync-nodes"), Insecure: boolFlag(fs, "insecure"),
-		ClusterTLS: boolFlag(fs, "cluster-tls"), Version: a.o.Version,
+		ClusterTLS: boolFlag(fs, "cluster-tls"), Version: cmp.Or(text(fs, "deployed-as"), a.o.Version),
 		RenewSilent: boolFlag(fs, "renew-silent"), RequireIntents: boolFlag(fs, "require-intents"),
 		NoRoutePauses: !boolFlag(fs, "pause-routes"), ClusterName: text(fs, "cluster-name"),
 		TracingEnv: func(name string) string {
 			value, _ := a.env(name)
 			return value
 		},
+	}
+	for _, name := range list(fs, "secret-env") {
+		value, _ := a.env(name)
+		o.Variables = append(o.Variables, name+"="+value)
 	}
 	if len(o.ClusterName) > maxClusterName || strings.ContainsFunc(o.ClusterName, unicode.IsControl) {
 		return o, usagef("--cluster-name must be a single line of at most %d bytes", maxClusterName)

@@ -25,7 +25,7 @@ func (a *starter) addBots(c *startConfig, fs *pflag.FlagSet, f *file, seeded map
 		if p.Named != nil {
 			p.Named(p.Name)
 		}
-		b := &node.Bot{Name: p.Name, Seed: fsm.DefaultConfig(), Program: p.Program}
+		b := &node.Bot{Name: p.Name, Seed: fsm.DefaultConfig(), Program: p.Program, InGo: len(a.o.Programs) > 0}
 		b.Seed.Intents = uint64(discord.IntentsDefault)
 		if p.Intents != 0 {
 			b.Seed.Intents = uint64(p.Intents)

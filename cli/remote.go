@@ -68,6 +68,9 @@ func (a *caller) remote(
 			return err
 		}
 		defer release()
+		if isHandled, err := a.runForGoBot(cmd, client, args); isHandled {
+			return err
+		}
 		ctx := cmd.Context()
 		if timeout > 0 {
 			var cancel context.CancelFunc

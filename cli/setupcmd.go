@@ -33,7 +33,8 @@ func (a *app) setupCommand() *cobra.Command {
 		Long: "Run the bot of this folder on the HOSTs, which are [USER@]HOST[:PORT] and have Linux with systemd. " +
 			"setup looks at them, shows its plan, and asks. Then it installs botnode, makes the cluster, " +
 			"brings in the bot's token, data and secrets, deploys, and saves a backup. " +
-			"A bot from pm2 brings its command, variables, memory limit and schedule along.\n\n" +
+			"A bot from pm2 brings its command, variables, memory limit and schedule along. " +
+			"A bot of the Go framework needs no COMMAND: setup builds this folder for the hosts.\n\n" +
 			"It is safe to interrupt and to run again. Name all hosts that the cluster is to have: " +
 			"new ones join, and wiped ones are replaced. Hosts that run another bot take this one beside it. " +
 			"Without HOSTs or a COMMAND, those of the project file count.",

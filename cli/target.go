@@ -33,6 +33,7 @@ type target struct {
 	token       string
 	deployToken string // if set, it replaces token for the routes that need the deploy right
 	botFolder   string // the folder of the project file that the tokens were found by; may be ""
+	inGo        bool   // that project is a bot of the Go framework
 }
 
 // String returns the target as --http takes it.
@@ -125,7 +126,7 @@ func (a *caller) namedHosts(list, token, dir string) (target, error) {
 
 // projectTarget returns a target with a project's tokens, and no hosts yet.
 func projectTarget(file *project.File, secrets *project.Secrets) target {
-	return target{token: secrets.AdminToken, deployToken: secrets.DeployToken, botFolder: file.Dir}
+	return target{token: secrets.AdminToken, deployToken: secrets.DeployToken, botFolder: file.Dir, inGo: file.InGo}
 }
 
 // nameBot says which bot a command acts on, if this computer has set up more than one.

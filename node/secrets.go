@@ -89,7 +89,7 @@ func (n *Node) readEnvSecrets() <-chan struct{} {
 		if e.bots[bot.Name] == nil {
 			e.bots[bot.Name] = new(botSecrets)
 		}
-		if e.bots[bot.Name].update(&env, files, urls) {
+		if e.bots[bot.Name].update(&env, files, append(urls, n.o.Variables...)) {
 			hasChanged = true
 		}
 	}
@@ -130,9 +130,9 @@ func secretsOfURLs(b *fsm.Bot) (pairs []string) {
 	return pairs
 }
 
-// update takes a bot's variables, replicated files and secretsOfURLs, and reports whether its secrets have changed. It
+// update takes a bot's variables, replicated files and other secrets, and reports whether its secrets have changed. It
 // runs at each commit of the files, so its cost mustn't depend on their number.
-func (b *botSecrets) update(env *fsm.Env, files fileset.Set, urls []string) bool {
+func (b *botSecrets) update(env *fsm.Env, files fileset.Set, others []string) bool {
 	var envFiles []*fileset.File
 	var sums []fileset.Sum
 	for f := range files.EnvFiles() {
@@ -141,7 +141,7 @@ func (b *botSecrets) update(env *fsm.Env, files fileset.Set, urls []string) bool
 			sums = append(sums, f.Sum())
 		}
 	}
-	variables := append(env.Pairs(), urls...)
+	variables := append(env.Pairs(), others...)
 	if slices.Equal(variables, b.variables) && slices.Equal(sums, b.fileSums) && slices.Equal(env.Plain, b.plain) {
 		return false
 	}

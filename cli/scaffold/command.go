@@ -48,7 +48,8 @@ const nextSteps = `created %s. In that directory:
 
     go test          # kills the leader between two commands
     go run . dev     # type /hello to the bot, without Discord
-    BOTNODE_TOKEN=... go run . start --bootstrap
+    BOTNODE_TOKEN=... go run . start --bootstrap            # on this computer
+    BOTNODE_TOKEN=... botnode setup root@a root@b root@c    # on your servers
 `
 
 // usageError is a mistake in what was typed, for the exit code.

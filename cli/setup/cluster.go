@@ -115,10 +115,12 @@ func (r *run) readCluster(ctx context.Context, client *api.Client) (*cluster, er
 		own, ok := trust.ParseAdminToken(text)
 		return ok && slices.ContainsFunc(tokens, func(t api.Token) bool { return t.Name == own.Name })
 	}
+	// A bot in Go has no releases. It has served once it has had a session.
+	ranInGo := r.inGo && slices.ContainsFunc(st.Bots, func(b api.Bot) bool { return b.UserID != "" })
 	return &cluster{
 		status: st, config: config, hasBotToken: token.Sealed, command: currentCommand(&releases),
-		hasReleases:  len(releases.Releases) > 0,
-		served:       slices.ContainsFunc(releases.Releases, hasServed),
+		hasReleases:  ranInGo || len(releases.Releases) > 0,
+		served:       ranInGo || slices.ContainsFunc(releases.Releases, hasServed),
 		knowsProject: issued(r.secrets.AdminToken) && issued(r.secrets.DeployToken),
 	}, nil
 }

@@ -6,4 +6,6 @@
 //
 // No run remembers how far it got. The next run looks again, and plans what is still missing. So each step either
 // takes effect at once, or is safe to repeat (docs/design/setup.md).
+//
+// A bot of the Go framework is its nodes' binary. So its deploys replace nodes too, and are in this package (gobot.go).
 package setup

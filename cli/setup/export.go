@@ -37,7 +37,7 @@ func (r *run) export(ctx context.Context, s step) error {
 	if err == nil {
 		err = durable.Rename(stage, r.ExportDir)
 	}
-	if err != nil && s.via != nil {
+	if err != nil && s.via != nil && !r.inGo {
 		hint := "nothing was removed, and `botnode resume` starts the bot again"
 		if isRefusedName(err) {
 			hint += ". If this computer can't have a file of that name, rename it with `botnode exec`, or use Linux"
@@ -55,7 +55,7 @@ func isRefusedName(err error) bool {
 
 // exportInto fills a folder. via is a member of the cluster, or nil if there is no cluster.
 func (r *run) exportInto(ctx context.Context, via *machine, dir string) error {
-	if via != nil {
+	if via != nil && !r.inGo {
 		w, err := r.client(via).Worker().Status(ctx)
 		if err != nil {
 			return err
@@ -76,6 +76,9 @@ func (r *run) exportInto(ctx context.Context, via *machine, dir string) error {
 	header, err := SaveBackup(ctx, r.client(via), r.secrets, api.OccasionSetup)
 	if err != nil {
 		return err
+	}
+	if r.inGo {
+		return r.writeGoGuide(dir, header.FileName())
 	}
 	b, err := r.openFile(filepath.Join(r.secrets.BackupDir(), header.FileName()), r.secrets.BackupDir())
 	if err != nil {

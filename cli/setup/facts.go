@@ -15,6 +15,9 @@ type facts struct {
 	// binaries says where this program's version can be had for Linux, by Go's name of the processor.
 	binaries map[string]binarySource
 
+	// goBuild is the build that the hosts of a bot in Go are to run.
+	goBuild goBuild
+
 	bot      *botFolder
 	botID    string // see botOf
 	hasToken bool
@@ -89,7 +92,7 @@ func (f *facts) hasServed() bool { return f.cluster != nil && f.cluster.served }
 func (f *facts) bringsData() bool {
 	lacksLeader := f.cluster == nil && len(f.members()) > 0
 	restores := f.request.Restore && f.isEmpty()
-	return !lacksLeader && !restores && !f.hasServed() && f.bot.err == nil
+	return !lacksLeader && !restores && !f.hasServed() && f.bot.err == nil && !f.request.inGo
 }
 
 // choosesAnew reports whether --from names a copy of the bot's data that the cluster hasn't got yet.
@@ -107,14 +110,15 @@ func (f *facts) notBots() []string {
 	return slices.Compact(slices.Sorted(slices.Values(all)))
 }
 
-// firstRecord returns what setup has installed on the first member, or nil.
-func (f *facts) firstRecord() *record {
+// firstRecord returns what setup has installed on the first member, or nil. For a bot in Go, only the members with the
+// last accepted deploy count.
+func (f *facts) firstRecord() (first *record) {
 	for _, m := range f.members() {
-		if m.record != nil {
-			return m.record
+		if m.record != nil && (first == nil || m.record.serial() > first.serial()) {
+			first = m.record
 		}
 	}
-	return nil
+	return first
 }
 
 // settings returns the variables that all nodes are to have. The members know them best, since somebody else may have

@@ -62,6 +62,9 @@ func (r *run) look(ctx context.Context) (*facts, error) {
 		f.copies = r.findCopies(ctx, f)
 	}
 	r.lookAtRemains(ctx, f)
+	if r.inGo {
+		return f, r.lookAtGo(ctx, f)
+	}
 	return r.lookAtFormer(ctx, f)
 }
 
@@ -106,7 +109,7 @@ func (r *run) lookAt(ctx context.Context, m *machine) error {
 	maps.Copy(settings, r.secrets.NodeSettings)
 	maps.Copy(settings, r.Settings)
 	out, err = output(ctx, m.host, ssh.Script{
-		Text: m.script("rivals", "starters", "look"), Root: true, Stdin: strings.NewReader(r.mark()),
+		Text: m.script("rivals", "starters", "node", "look"), Root: true, Stdin: strings.NewReader(r.mark()),
 		Args: append([]string{cmp.Or(settings["PATH"], unitPath)}, r.bot.needs.programs...),
 	})
 	if err != nil {

@@ -49,6 +49,9 @@ type machine struct {
 	managed         bool    // setup has written the unit's settings
 	version         string  // of the installed botnode
 	token           string  // the node's own admin token
+	// trial is what an unfinished deploy of a bot in Go has started here, or nil. builds are the sums of its binaries.
+	trial  *record
+	builds []string
 
 	// id and addr are the name and the IP address that the host's node has, or is going to get.
 	id, addr string
@@ -74,8 +77,9 @@ func (m *machine) node() tunnel.Node { return tunnel.Node{Host: m.host, Instance
 // script is the function script for the scripts that concern the machine's instance. It sets their variables.
 func (m *machine) script(names ...string) string {
 	in := m.instance
-	return fmt.Sprintf("service=%s settings_dir=%s data_dir=%s bot_dir=%s backup_dir=%s binary=%s\n",
-		in.Name(), in.SettingsDir(), in.DataDir(), in.BotDir(), in.BackupDir(), in.Binary()) + script(names...)
+	return fmt.Sprintf("service=%s settings_dir=%s data_dir=%s bot_dir=%s backup_dir=%s binary=%s builds_dir=%s\n",
+		in.Name(), in.SettingsDir(), in.DataDir(), in.BotDir(), in.BackupDir(), in.Binary(), in.BuildsDir(),
+	) + script(names...)
 }
 
 // read takes in the output of scripts/look.sh.
@@ -100,7 +104,7 @@ func (m *machine) readLine(key, value string) error {
 		"system": &m.system, "processor": &m.processor, "installer": &m.installer, "token": &m.token,
 	}
 	lists := map[string]*[]string{
-		"lacks": &m.lacks, "no-venv": &m.withoutVenv, "address": &m.addrs,
+		"lacks": &m.lacks, "no-venv": &m.withoutVenv, "address": &m.addrs, "build": &m.builds,
 	}
 	flags := map[string]*bool{"systemd": &m.systemd, "active": &m.active, "enabled": &m.enabled, "managed": &m.managed}
 	switch {
@@ -120,6 +124,9 @@ func (m *machine) readLine(key, value string) error {
 			free := kib<<10 + 1 // a full disk isn't an unknown one
 			m.freeBytes = min(free, cmp.Or(m.freeBytes, free))
 		}
+	case key == "trial":
+		m.trial = &record{Go: &goRecord{}}
+		_ = json.Unmarshal([]byte(value), m.trial) // a damaged one, too, only needs a restart
 	case key == "identity" && json.Unmarshal([]byte(value), &m.identity) != nil:
 		return fmt.Errorf("%s/node.json is damaged; move that folder aside, and the node is replaced",
 			m.instance.DataDir())

@@ -99,7 +99,7 @@ func makePlan(f *facts) *plan {
 			p.known.Export)
 	}
 	p.checkHosts()
-	if !p.knowsEnough() {
+	if !p.knowsEnough() || !p.isSameKindOfBot() {
 		return &p.plan
 	}
 	p.checkUnstartedBinaries()
@@ -110,6 +110,10 @@ func makePlan(f *facts) *plan {
 	}
 	p.checkFirstCluster()
 	p.planNodes()
+	if p.request.inGo {
+		p.planGoBot()
+		return &p.plan
+	}
 	p.planBot()
 	p.warnOfLocalAddresses()
 	p.checkRemains()
@@ -188,7 +192,7 @@ func (p *planner) planStart() {
 	in := left.instance
 	p.refuse(fmt.Sprintf("bring a majority of the nodes back. If they are lost for good, run %s and "+
 		"`sudo -u %s %s recover --data-dir %s` on %s, and then this command again (docs/recovery.md)",
-		left.stopCommand(), in.Name(), in.Binary(), in.DataDir(), left.host),
+		left.stopCommand(), in.Name(), left.record.binary(), in.DataDir(), left.host),
 		"the cluster doesn't work: %v", p.clusterErr)
 }
 

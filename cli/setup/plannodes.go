@@ -78,6 +78,9 @@ func (p *planner) recordOf(m *machine) *record {
 	if first := p.firstRecord(); first != nil {
 		want.Bot = cmp.Or(first.Bot, want.Bot)
 	}
+	if p.request.inGo {
+		want.setGo(p.goRecord(), m)
+	}
 	return want
 }
 
@@ -94,8 +97,8 @@ func (p *planner) stepFor(a action, m *machine) step {
 // changes names what a step changes on a host that setup has installed before.
 func (s *step) changes() []string {
 	changes := s.record.changesFrom(s.on.record)
-	if s.binary != nil || s.record.Version != s.on.record.Version {
-		changes = append(changes, "botnode "+s.record.Version)
+	if s.binary != nil || s.record.Version != s.on.record.Version || s.on.trial != nil {
+		changes = append(changes, s.record.versionText())
 	}
 	if !s.on.enabled {
 		changes = append(changes, "a start at boot")
@@ -115,6 +118,10 @@ func (p *planner) planInstall(m *machine) {
 	s := p.stepFor(install, m)
 	hasDataDir := m.identity.Node != ""
 	if m.active && hasDataDir && m.record != nil && m.record.Bot == s.record.Bot && len(s.changes()) == 0 {
+		return
+	}
+	if p.request.inGo {
+		p.add(s, "install %s on %s, as a service", s.record.versionText(), m.host)
 		return
 	}
 	p.add(s, "install botnode %s on %s, as a service that runs `%s`", s.record.Version, m.host,

@@ -33,7 +33,7 @@ func (f *facts) installed() []*machine {
 
 func (p *planner) planUninstall() {
 	p.checkUninstallHosts()
-	if len(p.problems) > 0 {
+	if len(p.problems) > 0 || !p.isSameKindOfBot() {
 		return
 	}
 	hosts := p.installed()
@@ -109,6 +109,8 @@ func (p *planner) planExport(hosts []*machine) {
 	case len(hosts) == 0:
 		p.refuse("name the hosts on which it was set up, or check which token this folder has",
 			"none of these hosts has this bot")
+	case p.cluster != nil && p.request.inGo:
+		p.planGoExport()
 	case p.cluster != nil:
 		p.via = p.machinesThat(func(m *machine) bool { return m.active && m.cluster() != "" })[0]
 		p.add(step{action: stopBot}, "stop the bot")

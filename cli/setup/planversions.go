@@ -48,6 +48,9 @@ func (p *planner) buildOf(m *machine) build {
 
 // differing returns the members that have another version than this program.
 func (p *planner) differing() []*machine {
+	if p.request.inGo { // its go.mod decides
+		return nil
+	}
 	hasOwnOrNone := func(m *machine) bool { return m.version == p.own.Version || m.version == "" }
 	return slices.DeleteFunc(p.members(), hasOwnOrNone)
 }
@@ -84,7 +87,7 @@ func (p *planner) checkVersions() {
 // checkUnstartedBinaries keeps a run without --upgrade from starting a binary that an interrupted upgrade has left.
 func (p *planner) checkUnstartedBinaries() {
 	for _, m := range p.members() {
-		if !p.request.Upgrade && m.version != "" && m.version != m.record.Version {
+		if !p.request.Upgrade && !p.request.inGo && m.version != "" && m.version != m.record.Version {
 			p.refuse("add --upgrade to finish that change", "%s has botnode %s, but was set up with %s",
 				m.host, m.version, m.record.Version)
 		}
@@ -111,7 +114,7 @@ func (p *planner) heldRules() (held uint64) {
 // binaryFor returns the binary that a wanted host is to get, or nil if it keeps the one that it has.
 func (p *planner) binaryFor(m *machine) *binarySource {
 	keepsOwn := m.cluster() != "" && m.version != "" && !p.request.Upgrade
-	if keepsOwn || m.arch() == "" {
+	if keepsOwn || m.arch() == "" || p.request.inGo {
 		return nil
 	}
 	source := p.binaries[m.arch()]

@@ -29,6 +29,9 @@ func (r *run) prepare(ctx context.Context) (err error) {
 	if err := r.completeRequest(); err != nil {
 		return err
 	}
+	if err := r.recognizeGo(); err != nil {
+		return err
+	}
 	if err := r.addS3(ctx); err != nil {
 		return err
 	}
@@ -40,7 +43,9 @@ func (r *run) prepare(ctx context.Context) (err error) {
 
 // readBot reads the bot's code, and the folder with its data.
 func (r *run) readBot(ctx context.Context) (err error) {
-	if r.Uninstall {
+	if r.inGo {
+		r.bot = &botFolder{}
+	} else if r.Uninstall {
 		r.bot = &botFolder{} // the code that counts is the cluster's
 		r.bot.former.tokenInText = onlyTokenIn(r.Dir, pm2.FindFile(r.Dir))
 	} else if r.bot, err = r.readFolder(ctx); err != nil {

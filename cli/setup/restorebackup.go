@@ -220,7 +220,7 @@ func (r *run) openStored(ctx context.Context, s storedBackup) (b *backup, err er
 		return nil, err
 	case (s.on != nil || s.bucket != nil) && b.Encryption == backupfile.None && b.Cluster != r.secrets.Cluster:
 		err = errInClear
-	case b.release == nil:
+	case r.inGo && !hadSession(b.state), !r.inGo && b.release == nil:
 		err = errNoRelease
 	default:
 		return b, nil
@@ -273,7 +273,7 @@ func (r *run) open(file io.ReadSeeker, where string) (b *backup, err error) {
 		return nil, errs.WithHint(err, hintKeyFile)
 	}
 	// The key comes first, since the version of another bot's backup is no reason to stop.
-	if ownBuild(r.Version).isOlderThan(build{Version: b.Version}) {
+	if !r.inGo && ownBuild(r.Version).isOlderThan(build{Version: b.Version}) {
 		b.close()
 		err := fmt.Errorf("it is of botnode %s, which is newer than this one, %s", b.Version, r.Version)
 		return nil, errs.WithHint(err, "install that version or a newer one on this computer")

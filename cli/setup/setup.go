@@ -72,6 +72,9 @@ type Options struct {
 	Ago func(time.Time) string
 	// Decrypt verifies a backup, and returns it in clear.
 	Decrypt func(backup io.ReadSeeker, keyFile string) (io.ReadSeekCloser, error)
+
+	// inGo says that Dir is the main package of a bot of the Go framework.
+	inGo bool
 }
 
 // run is the state of one call of Run.
@@ -91,6 +94,7 @@ type run struct {
 	namesCommand, hasOtherToken bool
 	// exportedVersion is the worker's version when its export began.
 	exportedVersion uint64
+	builds          goBuilds
 }
 
 // Run makes the hosts a cluster that runs the bot, or brings their cluster to what the options say.

@@ -50,12 +50,12 @@ func (r *run) printOutcome() {
 		r.printf("The cluster copies its backups to %s.\n", bucket)
 	} else {
 		r.printf("The cluster's hourly backups don't leave its machines; --backup-s3 URL copies them to S3.\n" +
-			"This computer gets a backup only at each `botnode setup`, `deploy`, `files put` and `env set`.\n")
+			"This computer gets a backup only at each `botnode setup`, `deploy` and change of a secret.\n")
 	}
 	r.printf("Keep a copy of %s elsewhere: without that key, no backup can be restored.\n", r.secrets.BackupKeyFile())
 	r.printf("Commit %s. In this folder, `botnode deploy`, `botnode logs -f` and `botnode status` find the cluster.\n",
 		project.FileName)
-	if slices.ContainsFunc(r.found.wanted(), func(m *machine) bool { return !m.instance.IsFirst() }) {
+	if !r.inGo && slices.ContainsFunc(r.found.wanted(), func(m *machine) bool { return !m.instance.IsFirst() }) {
 		r.printf("A CI reaches this bot with BOTNODE_HTTP=%s\n", tunnel.Scheme+strings.Join(r.secrets.Hosts, ","))
 	}
 	for _, name := range []string{"BOTNODE_HTTP", "BOTNODE_ADMIN_TOKEN", "BOTNODE_ADMIN_TOKEN_FILE"} {

@@ -52,24 +52,18 @@ func (r *run) getBinary(ctx context.Context, s step) error {
 
 // install puts a node's files on its host, starts the node anew, and waits until it answers.
 func (r *run) install(ctx context.Context, s step) (err error) {
+	if s.record.Go != nil {
+		return r.installGo(ctx, s)
+	}
 	files := s.record.files()
 	if s.binary != nil {
 		if files["botnode"], err = r.binaries.get(ctx, s.binary); err != nil {
 			return err
 		}
 	}
-	archive, err := archiveOf(files)
-	if err != nil {
+	if err := s.on.putAndRestart(ctx, s.record.Bot, files); err != nil {
 		return err
 	}
-	out, err := output(ctx, s.on.host, ssh.Script{
-		Text: s.on.script("owner", "install"), Args: []string{s.record.Bot}, Root: true, Stdin: archive,
-	})
-	if err != nil {
-		return err
-	}
-	out = strings.TrimSpace(out)
-	s.on.token = out[strings.LastIndexByte(out, '\n')+1:]
 	err = try(ctx, startWait, func(ctx context.Context) error {
 		_, err := r.client(s.on).Status(ctx, false)
 		return err
@@ -77,6 +71,23 @@ func (r *run) install(ctx context.Context, s step) (err error) {
 	if err != nil {
 		return errs.WithHint(fmt.Errorf("the node on %s doesn't start: %w", s.on.host, err), hintJournal(s.on))
 	}
+	return nil
+}
+
+// putAndRestart runs scripts/install.sh for a bot.
+func (m *machine) putAndRestart(ctx context.Context, bot string, files map[string][]byte) error {
+	archive, err := archiveOf(files)
+	if err != nil {
+		return err
+	}
+	out, err := output(ctx, m.host, ssh.Script{
+		Text: m.script("owner", "install"), Args: []string{bot}, Root: true, Stdin: archive,
+	})
+	if err != nil {
+		return err
+	}
+	out = strings.TrimSpace(out)
+	m.token = out[strings.LastIndexByte(out, '\n')+1:]
 	return nil
 }
 
@@ -173,8 +184,7 @@ func (r *run) awaitVoters(ctx context.Context, at *machine, chosen func(api.Node
 			return fmt.Errorf("%w: the node on %s has no leader", errs.ErrNotHealthy, at.host)
 		}
 		for _, n := range st.Nodes {
-			isReady := n.Alive && n.Voter && !n.CatchingUp && !n.Lagging && n.State != "unknown"
-			if chosen(n) && !isReady {
+			if chosen(n) && (!n.Voter || !hasCaughtUp(n)) {
 				return fmt.Errorf("%w: the node %s is down, or hasn't caught up", errs.ErrNotHealthy, n.ID)
 			}
 		}
@@ -184,6 +194,10 @@ func (r *run) awaitVoters(ctx context.Context, at *machine, chosen func(api.Node
 		return errs.WithHint(err, hintJournal(r.found.wanted()...))
 	}
 	return nil
+}
+
+func hasCaughtUp(n api.Node) bool {
+	return n.Alive && !n.CatchingUp && !n.Lagging && n.State != "unknown"
 }
 
 // awaitAll waits until all members are up, so that the cluster can do without one.

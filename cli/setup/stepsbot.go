@@ -62,6 +62,7 @@ func (r *run) remember(ctx context.Context, s step) error {
 	}
 	r.file.Hosts = r.Hosts
 	r.file.Command = r.Command
+	r.file.InGo = r.inGo
 	return r.file.Save()
 }
 

@@ -37,7 +37,7 @@ func (r *run) stopBot(ctx context.Context, s step) error {
 // turnOff ends all nodes, and only then notes the export as the last one. So a later run that finds no leader may go
 // on to delete.
 func (r *run) turnOff(ctx context.Context, s step) error {
-	if s.via != nil {
+	if s.via != nil && !r.inGo {
 		w, err := r.client(s.via).Worker().Status(ctx)
 		if err != nil {
 			return err
@@ -55,6 +55,9 @@ func (r *run) turnOff(ctx context.Context, s step) error {
 	var err error
 	for range hosts {
 		err = errors.Join(err, <-results)
+	}
+	if err == nil && s.via != nil && r.inGo {
+		err = r.saveDataDirs(ctx)
 	}
 	if err != nil {
 		return err

@@ -38,6 +38,8 @@ type record struct {
 	// Version and Committed describe the binary that setup has installed.
 	Version   string    `json:"version"`
 	Committed time.Time `json:"committed,omitzero"`
+	// Go is set for a bot of the Go framework. It has no Command, and its Version is the name of its build.
+	Go *goRecord `json:"go,omitempty"`
 	// instance isn't saved, since the file's folder tells it.
 	instance instance.Instance
 }
@@ -92,18 +94,36 @@ const overwritten = "# Written by `botnode setup`, which overwrites any change h
 
 // dropIn returns the packaged drop-in, with the bot's command and the folders that the node writes to.
 func (c *record) dropIn() string {
-	words := make([]string, 0, len(c.Command))
+	words := []string{c.binary(), "start"}
+	if c.Go == nil {
+		words = append(words, "--")
+	}
 	for _, word := range c.Command {
 		words = append(words, unitWord(word))
 	}
 	var text strings.Builder
 	for line := range strings.Lines(c.forInstance(withoutComments(deploy.WorkerDropIn))) {
 		if strings.HasPrefix(line, "ExecStart=") && line != "ExecStart=\n" {
-			line = "ExecStart=" + c.instance.Binary() + " start -- " + strings.Join(words, " ") + "\n"
+			line = "ExecStart=" + strings.Join(words, " ") + "\n"
 		}
 		text.WriteString(line)
 	}
-	return overwritten + text.String() + "ReadWritePaths=" + c.instance.BotDir() + " " + c.instance.BackupDir() + "\n"
+	text.WriteString("ReadWritePaths=" + c.instance.BotDir() + " " + c.instance.BackupDir() + "\n")
+	if c.Go != nil {
+		text.WriteString(goDropIn + "[Unit]\nDescription=build " + c.Go.Build.Name + "\n")
+	}
+	return overwritten + text.String()
+}
+
+// goDropIn has a bot in Go restarted after a plain panic, which prints one stack and exits with 2.
+const goDropIn = "Environment=GOTRACEBACK=single\nRestartPreventExitStatus=\n"
+
+// binary returns the path of the node's program.
+func (c *record) binary() string {
+	if c.Go != nil {
+		return buildPath(c.instance, c.Go.sum())
+	}
+	return c.instance.Binary()
 }
 
 // unitWord makes a text one word of a unit's command line, in which systemd expands nothing.
@@ -116,12 +136,22 @@ func (c *record) environment() string {
 	vars := map[string]string{}
 	maps.Copy(vars, c.Settings)
 	maps.Copy(vars, c.ownVariables())
+	if c.Go != nil {
+		delete(vars, "BOTNODE_ACCEPT_DEPLOYS") // that is for a worker's code
+		vars["BOTNODE_DEPLOYED_AS"] = c.Go.Build.Name
+		vars["BOTNODE_SECRET_ENV"] = strings.Join(slices.Sorted(maps.Keys(botVariables(c.Settings))), ",")
+	}
 	if c.HoldRules != 0 {
 		vars["BOTNODE_HOLD_RULES"] = strconv.FormatUint(c.HoldRules, 10)
 	}
+	return overwritten + "# To set a variable on all nodes, run `botnode setup --node-env NAME=VALUE`.\n" +
+		environmentText(vars)
+}
+
+// environmentText writes variables as systemd reads them.
+func environmentText(vars map[string]string) string {
 	quote := strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 	var text strings.Builder
-	text.WriteString(overwritten + "# To set a variable on all nodes, run `botnode setup --node-env NAME=VALUE`.\n")
 	for _, name := range slices.Sorted(maps.Keys(vars)) {
 		text.WriteString(name + `="` + quote.Replace(vars[name]) + "\"\n")
 	}
@@ -147,7 +177,7 @@ var (
 	variableName = regexp.MustCompile(`^[A-Za-z_]\w*$`)
 	// reservedName matches the further variables that would undo what setup relies on, or that hold a token.
 	reservedName = regexp.MustCompile(
-		`^(DISCORD_TOKEN|BOTNODE_(HTTP_TLS_.*|DATA_DIR|INSECURE|JOIN|BOOTSTRAP.*|HOLD_.*|.*TOKEN.*))$`)
+		`^(DISCORD_TOKEN|BOTNODE_(HTTP_TLS_.*|DATA_DIR|INSECURE|JOIN|BOOTSTRAP.*|HOLD_.*|DEPLOYED_AS|.*TOKEN.*))$`)
 )
 
 // checkText refuses a command or settings that don't fit into a node's files.

@@ -30,11 +30,11 @@ func (r *run) verify(ctx context.Context, s step) error {
 	}
 	restored := r.found.backup != nil
 	var st api.Status
-	err := awaitBot(ctx, client, &st, restored)
+	err := r.awaitBot(ctx, client, &st, restored)
 	if err == nil {
 		err = r.awaitSpares(ctx, s.via) // a node that had just joined may have begun its install only now
 	}
-	if err == nil && (restored || workerIn(&st).RecentCrashes > 0) {
+	if err == nil && !r.inGo && (restored || workerIn(&st).RecentCrashes > 0) {
 		err = watchForCrash(ctx, client, workerIn(&st).Crashes)
 	}
 	for _, p := range lastingProblems(ctx, client, &st) {
@@ -99,7 +99,7 @@ func lastingProblems(ctx context.Context, client *api.Client, st *api.Status) (p
 
 // awaitBot reads the status into st until the bot runs. It gives up early if the bot goes on crashing, or is refused or
 // held for calmWait: a status may still show the refusal of a token that was just replaced.
-func awaitBot(ctx context.Context, client *api.Client, st *api.Status, restored bool) (failure error) {
+func (r *run) awaitBot(ctx context.Context, client *api.Client, st *api.Status, restored bool) (failure error) {
 	hopeful := time.Now()
 	err := try(ctx, workerWait, func(ctx context.Context) error {
 		now, err := client.Status(ctx, false)
@@ -108,7 +108,7 @@ func awaitBot(ctx context.Context, client *api.Client, st *api.Status, restored 
 		}
 		hasJustCrashed := len(st.Bots) > 0 && workerIn(&now).Crashes > workerIn(st).Crashes
 		*st = now
-		failure = notRunning(st, restored)
+		failure = notRunning(st, restored, r.inGo)
 		if refusal(st) == nil && st.BotsHeld == "" {
 			hopeful = time.Now()
 		}
@@ -123,7 +123,7 @@ func awaitBot(ctx context.Context, client *api.Client, st *api.Status, restored 
 
 // notRunning returns an error unless the bot runs and Discord has let it in, or somebody has told it not to run. An
 // active worker alone shows nothing: the nodes log it in from their cache, also while Discord refuses them.
-func notRunning(st *api.Status, restored bool) error {
+func notRunning(st *api.Status, restored, inGo bool) error {
 	if err := refusal(st); err != nil {
 		return err
 	}
@@ -135,7 +135,7 @@ func notRunning(st *api.Status, restored bool) error {
 	if st.BotsHeld != "" || state == api.WorkerStopped {
 		return nil
 	}
-	if state != api.WorkerActive {
+	if state != api.WorkerActive && !inGo {
 		return fmt.Errorf("%w: the bot doesn't run", errs.ErrNotHealthy)
 	}
 	// The other shards of a large bot follow at the pace that Discord allows.

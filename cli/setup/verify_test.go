@@ -29,7 +29,7 @@ func TestWhenTheBotCountsAsRunning(t *testing.T) {
 			BotsHeld: tt.held, Problems: []api.Problem{{Code: tt.problem, Hint: "the cure"}},
 			Bots: []api.Bot{{Worker: &api.Worker{State: tt.worker}, ShardsByState: map[string]int{tt.shard: 1}}},
 		}
-		err := notRunning(st, tt.restored)
+		err := notRunning(st, tt.restored, false)
 		if (err == nil) != (tt.want == "") || !strings.Contains(fmt.Sprint(err, errs.Hint(err)), tt.want) {
 			t.Errorf("%s: the error is %v, want %q", tt.name, err, tt.want)
 		}

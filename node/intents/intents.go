@@ -41,6 +41,15 @@ type Follower struct {
 // refuses a privileged intent, the error wraps proxy.ErrIntentRefused, and the configuration is left with the intents
 // that it had before.
 func (f *Follower) Follow(ctx context.Context, want discord.Intents) error {
+	var caches map[string]fsm.CachePolicy
+	if want.Has(discord.IntentGuildPresences) {
+		caches = map[string]fsm.CachePolicy{cache.Presences.String(): {Mode: "bounded", MaxCount: cache.DefaultMembers}}
+	}
+	return f.Add(ctx, want, caches)
+}
+
+// Add is Follow for a program in Go, which names its caches. Those that have no policy yet get the program's.
+func (f *Follower) Add(ctx context.Context, want discord.Intents, caches map[string]fsm.CachePolicy) error {
 	want &= discord.IntentsAll
 	if err := f.State.Sync(ctx); err != nil {
 		return err
@@ -52,7 +61,7 @@ func (f *Follower) Follow(ctx context.Context, want discord.Intents) error {
 	if denied := f.denied(ctx, missing); denied != 0 {
 		return refusal(denied)
 	}
-	added, err := f.configure(ctx, want, missing != 0 && f.gatewayRefuses(ctx))
+	added, err := f.configure(ctx, want, caches, missing != 0 && f.gatewayRefuses(ctx))
 	if err != nil {
 		return err
 	}
@@ -91,26 +100,29 @@ var errUnchanged = errors.New("unchanged")
 
 // configure adds intents to the configuration, and returns those that are new. With again it makes a new revision even
 // if nothing is new. A new revision makes the shards' owners try again what Discord has refused.
-func (f *Follower) configure(ctx context.Context, want discord.Intents, again bool) (added discord.Intents, err error) {
+func (f *Follower) configure(
+	ctx context.Context, want discord.Intents, caches map[string]fsm.CachePolicy, again bool,
+) (added discord.Intents, err error) {
 	err = f.change(ctx, func(b *fsm.Bot, c *fsm.Config) bool {
 		added = want &^ discord.Intents(c.Intents)
 		c.Intents |= uint64(want)
-		cacheEnabled := want.Has(discord.IntentGuildPresences) && enableCache(c, cache.Presences)
+		cacheEnabled := addCaches(c, caches)
 		return added != 0 || cacheEnabled || again || mayNeedMore(b)
 	})
 	if err == nil && added != 0 {
-		f.Log.Info("added the intents that the worker requested", zap.Stringer("intents", added))
+		f.Log.Info("added the intents that the bot requested", zap.Stringer("intents", added))
 	}
 	return added, err
 }
 
-// enableCache switches the cache of a kind on, unless an operator has given it a policy. It reports whether it did.
-func enableCache(c *fsm.Config, kind cache.Kind) bool {
-	if _, chosen := c.Caches[kind.String()]; chosen {
+// addCaches takes the policies of those kinds that have none yet. It reports whether there were any.
+func addCaches(c *fsm.Config, wanted map[string]fsm.CachePolicy) bool {
+	caches := map[string]fsm.CachePolicy{} // the state's own map must not change
+	maps.Copy(caches, wanted)
+	maps.Copy(caches, c.Caches)
+	if len(caches) == len(c.Caches) {
 		return false
 	}
-	caches := map[string]fsm.CachePolicy{kind.String(): {Mode: "bounded", MaxCount: cache.DefaultMembers}}
-	maps.Copy(caches, c.Caches) // the state's own map must not change
 	c.Caches = caches
 	return true
 }

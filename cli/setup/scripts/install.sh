@@ -1,6 +1,9 @@
 # Installs the files of the archive on standard input for the bot $1, and starts the node anew. It needs owner.sh. Each
 # file is replaced at once. setup.json comes last, so a host that has it has had all the rest, and the restart. The last
 # line of the output is the node's admin token.
+#
+# A deploy of a bot in Go sends trial.json in place of setup.json. That comes first, so a host that lacks it runs what
+# setup.json says. crash.txt has the last output of a version that has failed, which the node then lists as an error.
 set -eu
 trap "" HUP PIPE
 export PATH="/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH"
@@ -36,11 +39,21 @@ install -d -m 700 -o "$service" -g "$service" "$bot_dir" "$backup_dir"
 if [ ! -s "$settings_dir/admin-token" ]; then
 	put admin-token 400 "$service" "$settings_dir"
 fi
+if [ -f "$work/trial.json" ]; then
+	put trial.json 600 root "$settings_dir"
+fi
 put botnode.env 600 root "$settings_dir"
 put botnode.service 644 root /etc/systemd/system "$service.service"
 put worker.conf 644 root "/etc/systemd/system/$service.service.d"
 systemctl daemon-reload
 systemctl enable "$service"
+if [ -f "$work/crash.txt" ]; then
+	systemctl stop "$service" 9<&-
+	install -T -m 600 -o "$service" "$work/crash.txt" "$data_dir/crash.txt" || true
+fi
 systemctl restart "$service" 9<&-
-put setup.json 600 root "$settings_dir"
+if [ -f "$work/setup.json" ]; then
+	put setup.json 600 root "$settings_dir"
+	rm -f "$settings_dir/trial.json"
+fi
 cat "$settings_dir/admin-token"

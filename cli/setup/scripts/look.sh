@@ -1,17 +1,10 @@
 # Describes a host, in lines of the form "key value". It changes nothing. $1 is the PATH of the node, and the other
-# arguments are the programs that the bot needs.
+# arguments are the programs that the bot needs. node.sh runs before it.
 export LC_ALL=C
 export PATH="/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH"
 node_path=$1
 shift
 cd /
-
-# show prints a file as one line, if it exists.
-show() {
-	if [ -f "$2" ]; then
-		printf '%s %s\n' "$1" "$(tr -d '\n' <"$2")"
-	fi
-}
 
 # as_node finds a program as the node does, which can't look into the users' homes.
 as_node() {
@@ -22,11 +15,7 @@ as_node() {
 	echo "$found"
 }
 
-if [ -d "$settings_dir" ]; then
-	flock -w 150 "$settings_dir" true
-fi
 echo "system $(uname -s)"
-echo "processor $(uname -m)"
 if [ -d /run/systemd/system ]; then
 	echo systemd
 	systemctl is-active --quiet "$service" && echo active
@@ -58,9 +47,6 @@ ip -o addr show scope global 2>/dev/null | while read -r _ _ _ address _; do
 	echo "address ${address%/*}"
 done
 grep -qs 'Written by .botnode setup' "$settings_dir/botnode.env" && echo managed
-show identity "$data_dir/node.json"
-show record "$settings_dir/setup.json"
-show token "$settings_dir/admin-token"
 if [ -x "$binary" ]; then
 	echo "version $("$binary" version)"
 fi

@@ -7,4 +7,4 @@ systemctl disable --now "$service" 9<&-
 if [ -f "$data_dir/node.json" ]; then
 	mv "$data_dir" "$data_dir.removed-$(date +%s)"
 fi
-rm -f "$settings_dir/botnode.env" "$settings_dir/admin-token" "$settings_dir/setup.json"
+rm -f "$settings_dir/botnode.env" "$settings_dir/admin-token" "$settings_dir/setup.json" "$settings_dir/trial.json"

@@ -22,8 +22,8 @@ for dir in "$data_dir" "$data_dir".removed-* "$bot_dir" "$backup_dir"; do
 	fi
 done
 # If the first instance's program still runs, the owner uses it as his own command on this host, as for this very run.
-if [ "$service" != botnode ]; then
-	rm -rf "${binary%/*}"
+if [ "$service" != botnode ] || [ -d "$builds_dir" ]; then
+	rm -rf "${builds_dir%/*}"
 elif [ -z "$(find /proc/[0-9]*/exe -maxdepth 0 -lname "$binary" 2>/dev/null)" ]; then
 	rm -f "$binary"
 fi

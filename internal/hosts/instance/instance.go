@@ -79,6 +79,9 @@ func (i Instance) Binary() string {
 	return "/usr/local/lib/" + i.Name() + "/botnode"
 }
 
+// BuildsDir has the binaries of a bot in Go, which take the place of Binary.
+func (i Instance) BuildsDir() string { return "/usr/local/lib/" + i.Name() + "/builds" }
+
 // ClusterPort is where the bot's other nodes reach this one.
 func (i Instance) ClusterPort() string { return strconv.Itoa(7101 + i.index) }
 

@@ -27,8 +27,11 @@ import (
 // FileName is the name of the project file.
 const FileName = "botnode-project.yaml"
 
-// maxFile bounds the project file and the file of secrets, in bytes.
-const maxFile = 64 << 10
+// The limits of the project file and of the file of secrets, in bytes. The latter has the variables of a bot in Go.
+const (
+	maxFile    = 64 << 10
+	maxSecrets = 4 << 20
+)
 
 // ErrNoFile means that a folder has no project file.
 var ErrNoFile = errors.New("there is no " + FileName)
@@ -43,6 +46,8 @@ type File struct {
 	ID      string
 	Hosts   []ssh.Host
 	Command []string // the bot's command on the hosts; nothing runs it on this machine
+	// InGo says that the folder is the main package of a bot of the Go framework, which has no command.
+	InGo bool
 }
 
 // fileFields is the YAML of a File.
@@ -50,6 +55,7 @@ type fileFields struct {
 	ID      string   `yaml:"id"`
 	Hosts   []string `yaml:"hosts"`
 	Command []string `yaml:"command"`
+	InGo    bool     `yaml:"go"`
 }
 
 // New returns a project with a new id, for the folder dir. It writes nothing.
@@ -122,6 +128,7 @@ func (f *File) parse(text []byte) error {
 	}
 	f.ID = fields.ID
 	f.Command = fields.Command
+	f.InGo = fields.InGo
 	if f.Hosts, err = ssh.ParseHosts(fields.Hosts); err != nil {
 		return err
 	}
@@ -136,6 +143,9 @@ func (f *File) check() error {
 	if len(f.Hosts) == 0 {
 		return errors.New("no hosts are listed: add a line such as `hosts: [root@10.0.0.1]`")
 	}
+	if f.InGo && len(f.Command) > 0 {
+		return errors.New("a bot of the Go framework has no command: remove the line `go` or the line `command`")
+	}
 	return nil
 }
 
@@ -149,8 +159,12 @@ func (f *File) Save() error {
 	}
 	text := "# Written by `botnode setup`. This file has no secrets: commit it.\n" +
 		"id: " + strconv.Quote(f.ID) + "\n" +
-		"hosts: " + list(ssh.Texts(f.Hosts)) + "\n" +
-		"command: " + list(f.Command) + "\n"
+		"hosts: " + list(ssh.Texts(f.Hosts)) + "\n"
+	if f.InGo {
+		text += "go: true\n"
+	} else {
+		text += "command: " + list(f.Command) + "\n"
+	}
 	if err := durable.WriteFile(f.Dir, FileName, []byte(text)); err != nil {
 		return err
 	}

@@ -58,7 +58,7 @@ func (f *File) Secrets(env func(string) (string, bool)) (*Secrets, error) {
 	}
 	s := &Secrets{Dir: filepath.Join(config, "botnode", f.ID)}
 	path := filepath.Join(s.Dir, secretsName)
-	text, err := textfile.Read(path, maxFile)
+	text, err := textfile.Read(path, maxSecrets)
 	if errors.Is(err, fs.ErrNotExist) {
 		return s, nil
 	}

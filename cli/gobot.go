@@ -1,0 +1,257 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/cli/setup"
+	"github.com/botnode/botnode/internal/input/envfile"
+	"github.com/botnode/botnode/internal/operator/errs"
+)
+
+// This file has what the commands for workers do for a bot of the Go framework, which is its nodes' binary.
+
+// asideTimeout bounds a question to a node whose answer a command can do without.
+const asideTimeout = 3 * time.Second
+
+// goCommands are the commands that work in the folder of a bot in Go, if setup has installed it.
+var goCommands = map[string]func(*goCall, context.Context) error{
+	"deploy": (*goCall).deploy, "rollback": (*goCall).rollback, "releases": (*goCall).releases,
+	"restart": (*goCall).restart, "env list": (*goCall).listEnv,
+	"env set": (*goCall).changeEnv, "env unset": (*goCall).changeEnv, "env import": (*goCall).changeEnv,
+}
+
+// goFlags are the flags of those commands that apply. A bot in Go never waits for a quiet moment, so --now is harmless.
+var goFlags = []string{"json", "timeout", "watch", "yes", "now", "help"}
+
+// insteadForGo says what a bot in Go has in place of the commands that are only for workers.
+var insteadForGo = map[string]string{
+	"stop":   "it runs as long as its nodes do: stop those, as with `systemctl stop botnode` on each host",
+	"resume": "it runs as long as its nodes do: start those, as `botnode setup` does",
+	"exec":   "`botnode kv` reads and changes its store",
+	"files":  "its data is in the store: see `botnode kv` and `botnode backup`",
+	"worker": "`botnode status` shows its nodes, which are its only processes",
+}
+
+// goCall is one run of a command of goCommands.
+type goCall struct {
+	*caller
+	cmd      *cobra.Command
+	client   *api.Client
+	args     []string
+	progress *printer
+}
+
+// runForGoBot runs or refuses a command for workers if the target is a bot in Go. Otherwise isHandled is false.
+func (a *caller) runForGoBot(cmd *cobra.Command, client *api.Client, args []string) (isHandled bool, err error) {
+	name := strings.TrimPrefix(cmd.CommandPath(), cmd.Root().Name()+" ")
+	group, _, _ := strings.Cut(name, " ")
+	run := goCommands[name]
+	switch {
+	case run == nil && insteadForGo[group] == "", !a.targetsGoBot(cmd.Context(), client):
+		return false, nil
+	case run == nil:
+		err := fmt.Errorf("%w: this bot is in Go, and `botnode %s` is only for workers", errs.ErrRefused, name)
+		return true, errs.WithHint(err, insteadForGo[group])
+	case !a.target.inGo:
+		err := fmt.Errorf("%w: this bot is in Go, so `botnode %s` works only in the folder from which `botnode setup` "+
+			"has installed it, without BOTNODE_HTTP and BOTNODE_ADMIN_TOKEN", errs.ErrRefused, name)
+		return true, errs.WithHint(err, "on nodes that you have started yourself, change the binary or its "+
+			"environment, and restart one node at a time (docs/upgrade.md)")
+	}
+	call := &goCall{caller: a, cmd: cmd, client: client, args: args, progress: new(*a.printer)}
+	return true, call.run(run)
+}
+
+// targetsGoBot asks the node unless a project file tells. An older node doesn't know the question.
+func (a *caller) targetsGoBot(ctx context.Context, client *api.Client) bool {
+	if a.target.botFolder != "" || a.isForSetup {
+		return a.target.inGo
+	}
+	ctx, cancel := context.WithTimeout(ctx, asideTimeout)
+	defer cancel()
+	program, _ := client.Program(ctx) // the command itself reports a node that doesn't answer
+	return program.InGo
+}
+
+// openGoBot looks at the hosts of the target's project.
+func (a *caller) openGoBot(ctx context.Context, progress *printer) (*setup.GoBot, error) {
+	file, secrets, err := a.findProject(a.target.botFolder)
+	if err != nil {
+		return nil, err
+	}
+	return setup.OpenGoBot(ctx, file, secrets, visibleWriter{progress.out})
+}
+
+func (c *goCall) run(body func(*goCall, context.Context) error) (err error) {
+	c.cmd.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
+		if f.Changed && !slices.Contains(goFlags, f.Name) {
+			err = usagef("--%s doesn't apply to a bot in Go", f.Name)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	if c.wantsJSON() {
+		c.progress.out = c.errOut
+	}
+	return body(c, c.cmd.Context())
+}
+
+func (c *goCall) wantsJSON() bool {
+	return c.cmd.Flags().Changed("json") && boolFlag(c.cmd.Flags(), "json")
+}
+
+// change runs a change of the hosts, and saves a backup after it, unless occasion is "".
+func (c *goCall) change(ctx context.Context, occasion string, run func(*setup.GoBot, context.Context) error) error {
+	watch, _ := c.cmd.Flags().GetDuration("watch") // 0 for a command without the flag
+	timeout, _ := c.cmd.Flags().GetDuration("timeout")
+	if timeout <= 0 {
+		return usagef("--timeout must be positive")
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout+max(watch, 0))
+	defer cancel()
+	bot, err := c.openGoBot(ctx, c.progress)
+	if err != nil {
+		return err
+	}
+	defer bot.Close()
+	bot.Watch = watch
+	if err = run(bot, ctx); err == nil && occasion != "" {
+		c.backUpProject(ctx, c.client, c.progress, occasion)
+	}
+	if c.wantsJSON() {
+		err = errors.Join(err, c.printJSON(bot.Versions()))
+	}
+	return withExitCodeOfDeploy(err)
+}
+
+// withExitCodeOfDeploy gives the failures of a bot in Go the exit codes that those of a worker's release have.
+func withExitCodeOfDeploy(err error) error {
+	var code int
+	switch {
+	case errors.Is(err, setup.ErrBuild):
+		code = exitInstallFailed
+	case errors.Is(err, setup.ErrCrash):
+		code = exitCrashed
+	case errors.Is(err, setup.ErrStart):
+		code = exitStartFailed
+	default:
+		return err
+	}
+	return errs.WithHint(codedError{err, code}, errs.Hint(err))
+}
+
+func (c *goCall) deploy(ctx context.Context) error {
+	plan := deployPlan{printer: c.progress, answers: c.answers()}
+	if err := (deployCommands{c.caller}).confirmBot(ctx, c.client, &plan, boolFlag(c.cmd.Flags(), "yes")); err != nil {
+		return err
+	}
+	return c.change(ctx, api.OccasionDeploy, func(bot *setup.GoBot, ctx context.Context) error {
+		c.noteUnsentVariables(bot.Variables())
+		return bot.Deploy(ctx)
+	})
+}
+
+// noteUnsentVariables names the variables of the folder's .env that the bot lacks, or has with another value.
+func (c *goCall) noteUnsentVariables(have []string) {
+	file, _ := envfile.Read(filepath.Join(c.target.botFolder, envFile)) // it is only read for a note
+	values, _ := file.Values()
+	maps.DeleteFunc(values, func(name, value string) bool {
+		return isForBotnode(name) || value == "" || slices.Contains(have, name+"="+value)
+	})
+	if len(values) > 0 {
+		c.progress.printf("note: a deploy doesn't send .env, where %s differs from the bot's variables; "+
+			"`botnode env import .env` sends it\n", visible(strings.Join(slices.Sorted(maps.Keys(values)), ", ")))
+	}
+}
+
+func (c *goCall) rollback(ctx context.Context) error {
+	if len(c.args) > 0 {
+		return errs.WithHint(usagef("the hosts of a bot in Go keep only its previous build: leave out the number"),
+			"for an older one, check out its code, and run `botnode deploy`")
+	}
+	return c.change(ctx, api.OccasionRollback, (*setup.GoBot).Rollback)
+}
+
+func (c *goCall) restart(ctx context.Context) error {
+	return c.change(ctx, "", func(bot *setup.GoBot, ctx context.Context) error {
+		return bot.Restart(ctx, api.EnvChange{})
+	})
+}
+
+func (c *goCall) changeEnv(ctx context.Context) error {
+	env := envCommands{c.caller}
+	readers := map[string]func(context.Context, []string) (api.EnvChange, error){
+		"set": env.readSet, "unset": readUnset, "import": env.readImport,
+	}
+	change, err := readers[c.cmd.Name()](ctx, c.args)
+	if err != nil {
+		return err
+	}
+	return c.change(ctx, api.OccasionVariables, func(bot *setup.GoBot, ctx context.Context) error {
+		if err := bot.Restart(ctx, change); err != nil {
+			return err
+		}
+		env.tellOfChange(&change)
+		return nil
+	})
+}
+
+func (c *goCall) releases(ctx context.Context) error {
+	bot, err := c.openGoBot(ctx, c.progress)
+	if err != nil {
+		return err
+	}
+	defer bot.Close()
+	versions := bot.Versions()
+	if c.wantsJSON() {
+		return c.printJSON(versions)
+	}
+	t := newTable(c.style, "build", "state")
+	if versions.Unfinished != "" {
+		t.add(versions.Unfinished, "unfinished; if its command was interrupted, run that again")
+	}
+	t.add(versions.Build, "live")
+	if versions.Previous != "" {
+		t.add(versions.Previous, "kept for a rollback")
+	}
+	c.printf("%s", t)
+	return nil
+}
+
+func (c *goCall) listEnv(ctx context.Context) error {
+	bot, err := c.openGoBot(ctx, c.progress)
+	if err != nil {
+		return err
+	}
+	defer bot.Close()
+	env := api.Env{Bot: DefaultBot, Variables: []api.EnvVariable{}, Plain: plainNames(ctx, c.client)}
+	for _, pair := range slices.Sorted(slices.Values(bot.Variables())) {
+		name, _, _ := strings.Cut(pair, "=")
+		env.Variables = append(env.Variables, api.EnvVariable{Name: name})
+	}
+	if c.wantsJSON() {
+		return c.printJSON(env)
+	}
+	envCommands{c.caller}.show(env)
+	return nil
+}
+
+// plainNames returns the names of `botnode env plain`, or none if no node answers.
+func plainNames(ctx context.Context, client *api.Client) []string {
+	ctx, cancel := context.WithTimeout(ctx, asideTimeout)
+	defer cancel()
+	env, _ := client.Env(ctx)
+	return env.Plain
+}

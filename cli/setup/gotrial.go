@@ -1,0 +1,131 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/botnode/botnode/internal/hosts/ssh"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/system/crash"
+)
+
+// trialFile has the record that a node runs while it isn't yet known to work. recordFile then has what to put back.
+const trialFile = "trial.json"
+
+// change tries a target on one node after the other. It accepts the target when all run it, and otherwise puts back
+// what they had.
+func (b *GoBot) change(ctx context.Context, target goTarget) error {
+	r := b.r
+	target.Serial++
+	trial := &rolling{run: r, isTrial: true, files: func(m *machine) map[string][]byte {
+		files := target.recordFor(m).files()
+		files[trialFile] = files[recordFile]
+		delete(files, recordFile)
+		return files
+	}}
+	if err := trial.prepare(ctx, &target); err != nil {
+		return err
+	}
+	err := trial.restartAll(ctx)
+	if err == nil {
+		err = trial.watch(ctx, b.Watch)
+	}
+	if errors.Is(err, ErrStart) || errors.Is(err, ErrCrash) {
+		return trial.putBack(ctx, &target, err)
+	}
+	if err == nil {
+		err = r.accept(ctx, &target)
+	}
+	if err != nil {
+		return withRetryHint(err)
+	}
+	r.printf("all nodes run build %s\n", target.Build.Name)
+	if trial.nodes[0].status.RulesHeld {
+		r.printf("note: this build has a newer botnode. The data keeps its old format, so that you can roll back, " +
+			"until you run `botnode upgrade finalize`\n")
+	}
+	return nil
+}
+
+// prepare completes a target, and sends its binaries. It restarts nothing.
+func (g *rolling) prepare(ctx context.Context, target *goTarget) error {
+	hosts := g.found.machines
+	for _, m := range hosts {
+		g.nodes = append(g.nodes, &goNode{machine: m, isDue: true})
+	}
+	g.observeAll(ctx)
+	for _, n := range g.nodes {
+		// A build with a newer botnode would otherwise change the data's format, which the previous build can't read.
+		target.holdRules = max(target.holdRules, n.status.Rules)
+		for _, member := range n.status.Nodes {
+			if n.isReady && !slices.ContainsFunc(hosts, func(m *machine) bool { return m.id == member.ID }) {
+				err := fmt.Errorf("%w: this computer doesn't know the host of the node %s", errs.ErrRefused, member.ID)
+				return errs.WithHint(err, "name all hosts in `botnode setup HOST...`")
+			}
+		}
+	}
+	tried := g.found.interrupted()
+	if tried != nil && (tried.Version != target.Build.Name || !maps.Equal(tried.Settings, target.settings)) {
+		g.printf("note: this undoes an unfinished deploy, rollback or change of variables\n")
+	}
+	if len(hosts) < 3 {
+		g.printf("note: with fewer than three machines, the bot pauses during each restart\n")
+	}
+	for _, m := range hosts {
+		if err := g.sendBuild(ctx, m, target.recordFor(m)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// putBack gives the accepted target to the nodes that have tried another, and returns the trial's failure.
+func (g *rolling) putBack(ctx context.Context, tried *goTarget, failure error) error {
+	var lastOutput string
+	if g.failed != nil {
+		lastOutput = cmp.Or(g.showLastOutput(ctx, g.failed, tried.settings), failure.Error())
+	}
+	before := g.found.accepted()
+	before.holdRules = tried.holdRules
+	g.printf("putting build %s back\n", before.Build.Name)
+	undo := &rolling{run: g.run, nodes: g.nodes, files: func(m *machine) map[string][]byte {
+		files := before.recordFor(m).files()
+		if g.failed != nil && m == g.failed.machine {
+			// It replaces the node's own file, which may have a secret that the earlier process wouldn't know to hide.
+			files[crash.FileName] = []byte(lastOutput + "\n")
+		}
+		return files
+	}}
+	for _, n := range g.nodes {
+		n.isDue = n.isRestarted() || n.trial != nil
+	}
+	if err := undo.restartAll(ctx); err != nil {
+		err = fmt.Errorf("%w; going back to build %s has failed too: %w", failure, before.Build.Name, err)
+		return errs.WithHint(err, hintStatus)
+	}
+	for _, n := range g.nodes {
+		n.trial = nil
+	}
+	return errs.WithHint(failure, "all nodes run build "+before.Build.Name+" again, with the variables that they had")
+}
+
+// accept ends the trial on all hosts. This computer keeps the variables too, for a restore.
+func (r *run) accept(ctx context.Context, target *goTarget) error {
+	for _, m := range r.found.machines {
+		c := target.recordFor(m)
+		err := ssh.Run(ctx, m.host, ssh.Script{
+			Text: m.script("owner", "accept"), Args: []string{c.Bot, sumOf(c.files()[recordFile])}, Root: true,
+		})
+		if err != nil {
+			return err
+		}
+		m.record = c
+		m.trial = nil
+	}
+	r.secrets.NodeSettings = target.settings
+	return r.secrets.Save()
+}

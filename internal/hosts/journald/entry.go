@@ -1,0 +1,96 @@
+package journald
+
+import (
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Kind says who has written an entry, and why.
+type Kind string
+
+// The kinds of entries.
+const (
+	Printed Kind = "printed" // the program has written it to its standard output or error
+	Logged  Kind = "logged"  // the program has written it to the node's logger
+	Warning Kind = "warning" // a warning or an error of the node
+	Start   Kind = "start"
+	Stop    Kind = "stop"
+	Crash   Kind = "crash"
+)
+
+// Entry is one line of the journal.
+type Entry struct {
+	At     time.Time
+	Cursor string
+	PID    int
+	Kind   Kind
+	Text   string
+}
+
+// kindsOfSystemd has the ids of systemd's own messages, from its sd-messages.h.
+var kindsOfSystemd = map[string]Kind{
+	"39f53479d3a045ac8e11786248231fbf": Start,
+	"9d1aaa27d60140bd96365438aad20286": Stop,
+	"98e322203f7a4ed290d09fe03c09fe15": Crash, // the process has exited
+	"fe6faa94e7774663a0da52717891d8ef": Crash, // it was out of memory
+}
+
+// programLogger is the name of the logger that handlers and tasks get.
+const programLogger = "program"
+
+// parse reads a line of `journalctl --output json`. ok is false for the node's lines below the level warn, and for
+// those of systemd that tell of no start or end.
+func parse(line []byte) (e Entry, ok bool) {
+	var record struct {
+		Cursor    string          `json:"__CURSOR"`
+		Micros    int64           `json:"__REALTIME_TIMESTAMP,string"`
+		PID       int             `json:"_PID,string"`
+		MessageID string          `json:"MESSAGE_ID"`
+		Message   json.RawMessage `json:"MESSAGE"`
+	}
+	if json.Unmarshal(line, &record) != nil {
+		return e, false
+	}
+	e = Entry{At: time.UnixMicro(record.Micros), Cursor: record.Cursor, PID: record.PID, Kind: Printed}
+	if json.Unmarshal(record.Message, &e.Text) != nil {
+		var raw []byte // a text with control characters or invalid UTF-8 comes as a list of numbers
+		_ = json.Unmarshal(record.Message, &raw)
+		e.Text = string(raw)
+	}
+	if e.PID == 1 {
+		e.Kind, ok = kindsOfSystemd[record.MessageID]
+		return e, ok
+	}
+	ok = e.readNodeLine()
+	return e, ok
+}
+
+// readNodeLine turns the JSON of the node's logger into words, and leaves any other text as it is. It reports whether
+// the line is wanted.
+func (e *Entry) readNodeLine() bool {
+	var fields map[string]json.RawMessage
+	var head struct{ Level, TS, Logger, Msg string }
+	text := []byte(e.Text)
+	if json.Unmarshal(text, &fields) != nil || json.Unmarshal(text, &head) != nil {
+		return true
+	}
+	if _, err := time.Parse(time.RFC3339Nano, head.TS); err != nil || head.Level == "" {
+		return true
+	}
+	words := []string{strings.ToUpper(head.Level), head.Msg}
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		if !slices.Contains([]string{"level", "ts", "logger", "msg", "node", "bot"}, name) {
+			words = append(words, name+"="+string(fields[name]))
+		}
+	}
+	e.Text = strings.Join(words, " ")
+	if head.Logger == programLogger {
+		e.Kind = Logged
+		return true
+	}
+	e.Kind = Warning
+	return head.Level != "debug" && head.Level != "info"
+}

@@ -1,0 +1,206 @@
+//go:build linux
+
+package setup
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/testkit/sshlab"
+	"github.com/botnode/botnode/internal/testkit/wait"
+)
+
+// goSite is a site whose folder `botnode new` has made.
+type goSite struct{ *site }
+
+func newGoSite(t *testing.T, servers int) goSite {
+	longForm(t)
+	s := goSite{newSiteWith(t, sshlab.Options{Servers: servers, Systemd: true}, newToken())}
+	for _, name := range []string{"GOCACHE", "GOMODCACHE"} { // the laptop has a home of its own, and no network
+		value, err := exec.CommandContext(t.Context(), "go", "env", name).Output()
+		must(t, err)
+		s.env = append(s.env, name+"="+strings.TrimSpace(string(value)))
+	}
+	s.env = append(s.env, "GOPROXY=off")
+	clone, err := filepath.Abs("../..")
+	must(t, err)
+	s.run(0, "botnode new mybot --clone "+clone+"; cd mybot; go mod vendor", "botnode setup")
+	s.dir = filepath.Join(s.dir, "mybot")
+	s.writeVersion("first")
+	s.write(".env", "DISCORD_TOKEN="+s.discord.Token()+"\r\nGREETING="+greeting+"\r\n")
+	return s
+}
+
+func (s goSite) writeVersion(version string) {
+	code, err := os.ReadFile("testdata/gobot/main.go")
+	must(s.t, err)
+	s.write("main.go", strings.Replace(string(code), `"first"`, `"`+version+`"`, 1))
+}
+
+// question is a message or a slash command that was sent.
+type question interface {
+	Answer(context.Context) (sim.Posted, error)
+}
+
+func (s goSite) answerTo(asked question, err error) string {
+	s.t.Helper()
+	must(s.t, err)
+	ctx, cancel := context.WithTimeout(s.t.Context(), wait.Patience)
+	defer cancel()
+	answer, err := asked.Answer(ctx)
+	must(s.t, err)
+	return answer.Content
+}
+
+func (s goSite) command(name string) (*sim.Interacted, error) {
+	return s.discord.Interact(sim.Interact{Guild: s.discord.GuildIDs()[0], Name: name})
+}
+
+// runs asserts that the bot answers with a version and a secret, and that all nodes have one build.
+func (s goSite) runs(version, secret string) {
+	s.t.Helper()
+	if got, want := s.answerTo(s.command("about")), fmt.Sprintf("%s %x", version, secret); got != want {
+		s.t.Fatalf("the bot answers %q, want %q", got, want)
+	}
+	s.run(0, `botnode node list --json | grep '"version"' | sort -u | wc -l | grep -x 1`)
+}
+
+// startCommands sends five slash commands a second. end asserts that each was answered, and counted once.
+func (s goSite) startCommands() (end func()) {
+	ctx, cancel := context.WithCancel(s.t.Context())
+	var wg sync.WaitGroup
+	var sent []*sim.Interacted
+	wg.Go(func() {
+		for pause.For(ctx, 200*time.Millisecond) == nil {
+			asked, err := s.command("count")
+			if err != nil {
+				s.t.Error(err)
+				return
+			}
+			sent = append(sent, asked)
+		}
+	})
+	s.t.Cleanup(wg.Wait)
+	return func() {
+		cancel()
+		wg.Wait()
+		answers := map[string]int{}
+		for _, asked := range sent {
+			answers[s.answerTo(asked, nil)]++
+		}
+		for i := range sent {
+			if got := answers[fmt.Sprint("count ", i+1)]; got != 1 {
+				s.t.Errorf("%d users got the count %d", got, i+1)
+			}
+		}
+		s.t.Logf("%d commands were answered", len(sent))
+	}
+}
+
+// interrupt kills a command when it has begun to restart some nodes.
+func (s goSite) interrupt(line string, restarts int) {
+	s.t.Helper()
+	command := s.begin("exec " + line)
+	wait.Within(s.t, "the restart", runTimeout, func() error {
+		return wait.That(strings.Count(command.Log(), "restarting the node") >= restarts, "%s", command.Log())
+	})
+	command.Close()
+}
+
+func TestEverydayCommandsOfAGoBot(t *testing.T) {
+	s := newGoSite(t, 3)
+	s.discord.SetLatency(100*time.Millisecond, 100*time.Millisecond)
+	s.run(0, s.firstSetup("root@a admin@b root@c"), "the variables GREETING")
+	s.runs("first", greeting)
+	s.run(1, "botnode rollback", "no build from before")
+	s.run(1, "botnode exec -- ls", "this bot is in Go")
+	s.run(2, "botnode deploy --migrate true", "--migrate doesn't apply")
+	following := s.begin("exec botnode logs -f --grep starting")
+	end := s.startCommands()
+
+	s.writeVersion("reading")
+	s.discord.DisallowIntents(int64(discord.IntentMessageContent))
+	s.run(5, "botnode deploy", "Message Content", "putting build")
+	s.runs("first", greeting)
+	s.discord.DisallowIntents(0)
+	s.interrupt("botnode deploy", 2)
+	s.run(0, "botnode releases", "unfinished")
+	s.run(0, "botnode deploy", "all nodes run build", "saved a backup")
+	s.runs("reading", greeting)
+	if got := s.answerTo(s.discord.Say(sim.Say{Guild: s.discord.GuildIDs()[0], Content: "!ping"})); got != "pong" {
+		t.Errorf("with the new intent, the bot answers %q", got)
+	}
+
+	s.writeVersion("dying")
+	s.run(5, "botnode deploy", "panic: assignment to entry in nil map", "main.go:")
+	s.runs("reading", greeting)
+	s.run(5, "botnode env unset GREETING", "GREETING is missing")
+	s.run(0, "botnode errors", "assignment to entry in nil map", "GREETING is missing")
+	s.run(0, "botnode logs", "starting reading with [hidden]", "INFO asked about", "panic: assignment",
+		"Main process exited", "Started")
+
+	const secret = "two \"lines\" $HOME `id` %h\nof a \\secret"
+	s.write("../secret", secret+"\n")
+	s.run(0, "botnode env set GREETING <../secret; botnode env list", "set: GREETING")
+	s.runs("reading", secret)
+	s.run(0, "botnode rollback")
+	s.runs("first", secret)
+	end()
+	s.run(0, "botnode status; botnode doctor")
+	if out := following.Log(); strings.Contains(out, "lines") || strings.Count(out, "starting first") != 7 {
+		t.Errorf("logs -f has printed:\n%s", out)
+	}
+	if builds := s.on(s.Servers[0], "ls /usr/local/lib/botnode/builds | wc -l"); builds != "1" {
+		t.Errorf("a keeps %s builds", builds)
+	}
+}
+
+func TestMachinesOfAGoBot(t *testing.T) {
+	s := newGoSite(t, 3)
+	s.run(0, "cp .env ../env; sed -i /GREETING/d .env")
+	s.run(1, s.firstSetup("root@a"), "GREETING is missing", "into .env")
+	s.run(0, "cp ../env .env; "+s.firstSetup("root@a"))
+	s.answerTo(s.command("count"))
+	s.writeVersion("dying")
+	s.run(5, "botnode deploy") // without any node that works
+	s.writeVersion("second")
+	s.run(0, "botnode deploy; botnode env set GREETING=changed")
+
+	s.writeVersion("third")
+	s.run(0, "botnode setup --yes root@a root@b root@c")
+	s.runs("second", "changed")
+	s.run(0, "botnode rollback", "sending build") // the new hosts get it from a
+	s.runs("first", "changed")
+	s.Servers[2].PowerOff()
+	s.run(3, "botnode deploy", "--remove c")
+	s.run(0, "botnode logs", "starting first", "the lines of node c are missing")
+
+	for _, m := range s.Servers[:2] {
+		must(t, m.Wipe())
+	}
+	s.run(0, "botnode setup --yes root@a --restore --remove b --remove c")
+	s.runs("third", "changed")
+	if got := s.answerTo(s.command("count")); got != "count 2" {
+		t.Errorf("after the restore, the bot answers %q", got)
+	}
+
+	out := s.run(0, "botnode setup --uninstall --yes")
+	s.on(s.Servers[0], "test ! -e /usr/local/lib/botnode; test ! -e /var/lib/botnode")
+	_, flags, _ := strings.Cut(out, "botnode setup HOST...")
+	flags, _, _ = strings.Cut(flags, "\n")
+	s.run(0, "cp ~/mybot-uninstalled-*/bot.env .env; "+s.firstSetup("root@b"+flags))
+	s.runs("third", "changed")
+	if got := s.answerTo(s.command("count")); got != "count 3" {
+		t.Errorf("after the uninstall and a new setup, the bot answers %q", got)
+	}
+}
