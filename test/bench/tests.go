@@ -39,6 +39,7 @@ var measuringTests = []measuringTest{
 	workerTest("busy", "^TestBusyBotCatchesUp$"),
 	workerTest("silent-node", "^TestRunLeavesASilentNode$/default"),
 	workerTest("files", "^TestFilesOverhead$"),
+	workerTest("growth", "^TestGrownBot$"),
 	workerTest("deploy", "^TestDeployOfOneFileIsQuick$"),
 	workerTest("spread", "^TestSpreadBot$/default/ShardingManager",
 		"-stops", "kill-part,kill-manager,kill-node,cut-node"),

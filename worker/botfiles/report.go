@@ -15,7 +15,7 @@ import (
 const maxListed = 20_000
 
 // Written returns the files that the bot is known to have written on this node since its first deploy, including what a
-// running copy has written so far.
+// running copy has written so far. It leaves out the replicated ones.
 func (m *Mover) Written() []string { return slices.Sorted(maps.Keys(m.locateWritten())) }
 
 // locateWritten maps each name that Written returns to the file's location.
@@ -24,12 +24,17 @@ func (m *Mover) locateWritten() map[string]string {
 	w, _ := m.loadWritten()
 	visits, _ := m.visits()
 	all := make(map[string]string)
+	replicated := m.replicated()
 	add := func(dir, top string) {
 		_ = walk(dir, top, func(name string, info fs.FileInfo) error { // the function returns no error
 			if len(all) >= maxListed {
 				return fs.SkipAll
 			}
-			if info.Mode().IsRegular() {
+			isReplicated := fileset.Covers(replicated, name)
+			if isReplicated && info.IsDir() {
+				return fs.SkipDir
+			}
+			if !isReplicated && info.Mode().IsRegular() {
 				all[name] = filepath.Join(dir, name)
 			}
 			return skipDependencies(name, info)

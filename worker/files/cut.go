@@ -48,6 +48,7 @@ type cut struct {
 	// lastRead has each file's contents as they were read last, even if set lacks that version because the file was
 	// written meanwhile. The next read shares their memory.
 	lastRead map[string]fileset.Contents
+	forms    shortForms // of the files of the current round
 }
 
 // newCut begins a cut. from is the previous version of the files, to which the watcher's changes apply.
@@ -166,6 +167,7 @@ func (c *cut) round() (calm bool, err error) {
 			if v.leased || !changedMeanwhile.has(v.Path) {
 				changes[v.Path] = v.File
 				c.taken[v.Path] = true
+				c.o.known.add(v, found[v.Path], c.began)
 			}
 		case keep: // c.set keeps the version that it has
 		}
@@ -179,6 +181,7 @@ func (c *cut) round() (calm bool, err error) {
 func (c *cut) takeDirty() (paths dirty) {
 	paths, c.count = c.watcher.take()
 	for path, closed := range paths {
+		delete(c.o.known, path)
 		// If a journal has changed, the version of its database that was taken earlier no longer fits it.
 		if database := databaseOf(path); database != path {
 			delete(c.taken, database)
@@ -196,6 +199,7 @@ func (c *cut) takeDirty() (paths dirty) {
 	for _, path := range c.undecided {
 		paths[path] = false
 	}
+	c.addMerged(paths)
 	return paths
 }
 

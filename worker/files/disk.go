@@ -68,27 +68,31 @@ func hasFiles(at string) bool {
 }
 
 // walk visits the files, folders and links at and below a location, and follows no link. visit gets the path of each
-// entry, where path is that of the location itself. A missing location is no error.
+// entry, where path is that of the location itself. It may return fs.SkipDir. A missing location is no error.
 func walk(at, path string, visit func(path string, info fs.FileInfo) error) error {
 	info, err := os.Lstat(at)
 	// Sockets, pipes and devices are left out.
 	if err != nil || info.Mode().Type()&^(fs.ModeDir|fs.ModeSymlink) != 0 {
 		return unlessMissing(err)
 	}
-	if err := visit(path, info); err != nil || !info.IsDir() {
+	if err = visit(path, info); errors.Is(err, fs.SkipDir) {
+		return nil
+	}
+	if err != nil || !info.IsDir() {
 		return err
 	}
 	entries, err := os.ReadDir(at)
 	for _, e := range entries {
 		if err == nil && !isIgnored(e.Name()) {
-			err = walk(filepath.Join(at, e.Name()), path+"/"+e.Name(), visit)
+			err = walk(at+"/"+e.Name(), path+"/"+e.Name(), visit)
 		}
 	}
 	return unlessMissing(err)
 }
 
-// load reads a file, a folder or a link that walk has visited. The result shares memory with the earlier version.
-func load(at, path string, info fs.FileInfo, earlier fileset.Contents) (*fileset.File, error) {
+// load reads a file, a folder or a link that walk has visited. form may be nil. The result shares memory with the
+// earlier version.
+func load(at, path string, info fs.FileInfo, form *shortForm, earlier fileset.Contents) (*fileset.File, error) {
 	switch {
 	case info.IsDir():
 		return &fileset.File{Path: path, Kind: fileset.Folder}, nil
@@ -101,15 +105,15 @@ func load(at, path string, info fs.FileInfo, earlier fileset.Contents) (*fileset
 		return nil, err
 	}
 	defer from.Close()
-	file, _, err := describe(from, path)
+	file, _, err := describe(from, path, form)
 	if err == nil {
-		file.Contents, err = fileset.Read(from, earlier)
+		file.Contents, err = form.read(from, earlier)
 	}
 	return file, err
 }
 
 // describe returns the entry for an open regular file, still without its contents, and the file's size.
-func describe(from *os.File, path string) (file *fileset.File, size int64, err error) {
+func describe(from *os.File, path string, form *shortForm) (file *fileset.File, size int64, err error) {
 	file = &fileset.File{Path: path}
 	info, err := from.Stat()
 	switch {
@@ -117,7 +121,7 @@ func describe(from *os.File, path string) (file *fileset.File, size int64, err e
 		return nil, 0, err
 	case !info.Mode().IsRegular():
 		return nil, 0, fs.ErrNotExist
-	case info.Size() > fileset.MaxBytes:
+	case form == nil && info.Size() > fileset.MaxBytes:
 		return nil, 0, fileset.ErrTooLarge
 	case info.Mode()&0o100 != 0:
 		file.Kind = fileset.Executable

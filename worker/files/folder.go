@@ -31,6 +31,8 @@ type folder struct {
 	unrepaired []string // half-written files that repair has failed on; the last cut keeps their committed versions
 	undecided  []string // SQLite's journals whose super-journal still existed in a cut's last round
 
+	merged map[string]bool // the databases that were last read together with a large journal
+
 	wake  chan struct{} // capacity 1; wakes serve
 	ended chan struct{} // closed when serve has returned
 	err   error         // of the last cut; other goroutines read it after ended is closed
@@ -54,7 +56,7 @@ func newFolder(o *Options, home string) (*folder, error) {
 	f := &folder{
 		o: o, watcher: w, claim: claim{o: o}, home: home, rewrites: newRewrites(o.times), users: 1,
 		wake: make(chan struct{}, 1), ended: make(chan struct{}), progress: make(chan struct{}),
-		unlock: func() {},
+		unlock: func() {}, merged: map[string]bool{},
 	}
 	for _, path := range o.Paths.Names() {
 		f.roots = append(f.roots, &root{path: path, at: f.atHome(path)})

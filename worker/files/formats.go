@@ -118,6 +118,9 @@ func isCutOffByDisk(file *fileset.File, old fileset.Contents, at string) bool {
 	if !isDocument(file.Path) && !beginsAsJSON(old) {
 		return false
 	}
+	if file.Size() > 0 && file.Sum() == old.Sum() {
+		return false
+	}
 	space, known := disk.SpaceOf(at)
 	if !known || !space.IsFull() {
 		return false

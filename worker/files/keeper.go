@@ -51,6 +51,7 @@ type Options struct {
 	Logger  *zap.Logger
 
 	times times
+	known knownFiles // only the folder that is open uses it
 }
 
 // times are the keeper's waits, which tests change. While a cut waits for a file, the bot's answers wait too.
@@ -82,6 +83,7 @@ type Keeper struct {
 // New returns a keeper, which touches nothing before Open.
 func New(o Options) *Keeper {
 	o.times = cmp.Or(o.times, defaultTimes)
+	o.known = knownFiles{}
 	k := &Keeper{o: o, opening: make(chan struct{}, 1)}
 	k.ctx, k.cancel = context.WithCancel(context.Background())
 	return k

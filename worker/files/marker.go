@@ -129,6 +129,11 @@ func (f *folder) sync() (err error) {
 			flush(at, syncFileSystem)
 		}
 	}
+	for database := range f.merged {
+		for _, path := range withJournals(database) {
+			flush(f.location(path), (*os.File).Sync)
+		}
+	}
 	for _, r := range f.roots {
 		flush(filepath.Dir(r.at), (*os.File).Sync)
 	}

@@ -49,10 +49,11 @@ func (f *folder) giveUp(ctx context.Context, why error) error {
 	if ctx.Err() != nil { // a proposal may still be on its way
 		return ctx.Err()
 	}
-	if f.callersPass { // the cluster knows already
+	if f.callersPass && why.Error() == f.claim.files.Unreplicated { // the cluster knows already
 		return nil
 	}
-	if err := f.claim.retry(ctx, func() error { return f.claim.record(ctx, why.Error()) }); err != nil {
+	err := f.claim.retry(ctx, func() error { return f.claim.record(ctx, why.Error()) })
+	if err != nil || f.callersPass {
 		return err
 	}
 	f.o.Logger.Error("the worker's files are NOT replicated: what it writes from now on is only on this machine, "+

@@ -19,14 +19,15 @@ func (c *cut) reread(from *os.File, path string) (*fileset.File, error) {
 	if !ok {
 		earlier = c.set.Contents(path)
 	}
-	file, size, err := describe(from, path)
+	form := c.forms[path]
+	file, size, err := describe(from, path, form)
 	if err != nil {
 		return nil, err
 	}
-	if size >= minTracked && isTrackable(from) {
+	if form == nil && size >= minTracked && isTrackable(from) {
 		file.Contents, err = c.rereadDatabase(from, path, earlier)
 	} else {
-		file.Contents, err = fileset.Read(from, earlier)
+		file.Contents, err = form.read(from, earlier)
 	}
 	c.lastRead[path] = file.Contents
 	return file, err

@@ -39,14 +39,10 @@ func (c *cut) list(paths dirty) (listing, fileset.Changes, error) {
 		return nil, nil, err
 	}
 	found := listing{}
-	size := int64(0)
 	visit := func(path string, info fs.FileInfo) error {
 		found[path] = info
-		if !info.IsDir() {
-			size += info.Size()
-		}
-		if size > fileset.MaxBytes || len(found) > fileset.MaxFiles {
-			return fileset.ErrTooLarge
+		if len(found) > fileset.MaxFiles {
+			return c.tooLarge(found, nil)
 		}
 		if err := fileset.CheckPath(path); err != nil || !info.IsDir() {
 			return err
@@ -63,7 +59,13 @@ func (c *cut) list(paths dirty) (listing, fileset.Changes, error) {
 			c.rewrites.forget(path)
 		}
 	}
-	return found, c.deletions(paths, found), nil
+	c.forms = c.shorten(found)
+	c.noteMerged(paths, c.forms)
+	deleted := c.deletions(paths, found)
+	for path := range deleted {
+		delete(c.o.known, path)
+	}
+	return found, deleted, c.checkLimits(found, deleted)
 }
 
 // deletions returns the files of the cut's set that are at or below the changed paths, and that weren't found.
@@ -112,15 +114,19 @@ func (c *cut) awaitRenames(paths dirty) {
 	}
 }
 
-// readAll reads all that was found. It returns the regular files, which are still to be judged, and adds folders and
-// links to changes.
+// readAll reads all that was found and may have changed. It returns the regular files, which are still to be judged,
+// and adds folders and links to changes.
 func (c *cut) readAll(found listing, changes fileset.Changes) (versions []version, err error) {
 	for path, info := range found {
+		if c.o.known.isOnDisk(c.set.Get(path), info) {
+			c.taken[path] = true
+			continue
+		}
 		var v version
 		if info.Mode().IsRegular() {
 			v, err = c.read(path, time.Time{})
 		} else {
-			v.File, err = load(c.location(path), path, info, fileset.Contents{})
+			v.File, err = load(c.location(path), path, info, nil, fileset.Contents{})
 		}
 		hasOtherType := err != nil && !isMissing(err) && !hasType(c.location(path), info.Mode().Type())
 		switch {
@@ -166,7 +172,7 @@ func (c *cut) read(path string, until time.Time) (v version, err error) {
 	if err != nil {
 		return v, fmt.Errorf("%q: %w", path, err)
 	}
-	if v.leased {
+	if v.leased || c.forms[path].isMerged() { // a merged journal has each page that is being written
 		return v, nil
 	}
 	// A write in progress is waited for. This also keeps a slow disk from looking like a stalled program.

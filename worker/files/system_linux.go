@@ -8,6 +8,7 @@ import (
 	"os"
 	"runtime"
 	"sync"
+	"syscall"
 
 	"golang.org/x/sys/unix"
 )
@@ -152,4 +153,9 @@ func syncFileSystem(file *os.File) error { return unix.Syncfs(int(file.Fd())) }
 func isReadOnly(dir string) bool {
 	err := unix.Access(dir, unix.W_OK)
 	return errors.Is(err, unix.EROFS) || errors.Is(err, os.ErrPermission)
+}
+
+func stampOf(info fs.FileInfo) stamp {
+	s := info.Sys().(*syscall.Stat_t)
+	return stamp{device: uint64(s.Dev), inode: s.Ino, size: s.Size, ctime: s.Ctim.Nano()}
 }

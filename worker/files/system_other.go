@@ -30,3 +30,4 @@ func isReadOnly(string) bool        { return true }
 func endLease(*os.File)             {}
 func awaitChange(*os.File)          {}
 func syncFileSystem(*os.File) error { return supported() }
+func stampOf(os.FileInfo) stamp     { return stamp{} }

@@ -22,16 +22,18 @@ func (f *folder) writeOut(ctx context.Context, roots []*root, old marker) error 
 	if err != nil {
 		return err
 	}
-	found, have, err := f.inspect(roots, want, old.Sum != "")
+	found, err := f.listRoots(roots)
 	if err != nil {
 		return err
 	}
+	compared := maps.Clone(found)
+	have := f.inspect(compared, want, old.Sum != "")
 	a := f.newAside("they differ from the cluster's, which the worker gets")
 	defer a.report()
 	// No copy is kept if the local files are exactly what this node committed last, and only the worker has changed the
 	// cluster's files since. It would have overwritten them here, too, had it gone on running here.
-	a.discard = old.Lineage == f.marker.Lineage && old.Sum == have.Sum().String() && len(found) == have.Len()
-	differs := f.differences(found, have, want)
+	a.discard = old.Lineage == f.marker.Lineage && old.Sum == have.Sum().String() && len(compared) == have.Len()
+	differs := f.differences(compared, have, want)
 	for _, path := range slices.Backward(slices.Sorted(maps.Keys(found))) {
 		if !differs[databaseOf(path)] {
 			continue
@@ -40,6 +42,7 @@ func (f *folder) writeOut(ctx context.Context, roots []*root, old marker) error 
 		if staysFolder {
 			continue
 		}
+		delete(f.o.known, path)
 		if err := a.take(f.location(path), path); err != nil {
 			return err
 		}
@@ -91,31 +94,11 @@ func (f *folder) wantedIn(roots []*root) (want fileset.Set, err error) {
 	return want, want.Check()
 }
 
-// inspect returns what is found on the disk in some roots, and the contents of those files that it has read. It reads
-// the files that have the same size as the wanted ones, and so may be equal. If all is set, it reads the others too, as
-// long as they fit into a set.
-func (f *folder) inspect(roots []*root, want fileset.Set, all bool) (found listing, have fileset.Set, err error) {
+// listRoots returns what is found on the disk in some roots.
+func (f *folder) listRoots(roots []*root) (found listing, err error) {
 	found = listing{}
-	read := fileset.Changes{}
-	size := int64(0)
 	visit := func(path string, info fs.FileInfo) error {
-		at := f.location(path)
-		wanted := want.Contents(path)
 		found[path] = info
-		size += info.Size()
-		mayBeEqual := info.IsDir() || info.Size() == wanted.Size()
-		isReadAnyway := all && size <= fileset.MaxBytes
-		if !mayBeEqual && !isReadAnyway {
-			return nil
-		}
-		// A file that can't be read stays out of the result, and so counts as different.
-		if file, err := load(at, path, info, wanted); err == nil {
-			if info.Mode().IsRegular() && isIdleJournal(file, at) {
-				delete(found, path)
-			} else {
-				read[path] = file
-			}
-		}
 		return nil
 	}
 	for _, r := range roots {
@@ -123,7 +106,38 @@ func (f *folder) inspect(roots []*root, want fileset.Set, all bool) (found listi
 			err = errors.Join(err, walk(f.location(path), path, visit))
 		}
 	}
-	return found, have.With(read), err
+	return found, err
+}
+
+// inspect reads those of the found files that have the same size as the wanted ones, and so may be equal. If all is
+// set, it reads the others too, as long as they fit into a set. It takes the journals that no cut has out of found.
+func (f *folder) inspect(found listing, want fileset.Set, all bool) (have fileset.Set) {
+	forms := f.shorten(found)
+	read := fileset.Changes{}
+	total := int64(0)
+	for path, info := range found {
+		at := f.location(path)
+		wanted := want.Contents(path)
+		size := forms.sizeOf(path, info)
+		total += size
+		mayBeEqual := info.IsDir() || size == wanted.Size()
+		isReadAnyway := all && total <= fileset.MaxBytes
+		if !mayBeEqual && !isReadAnyway {
+			continue
+		}
+		if file := want.Get(path); f.o.known.isOnDisk(file, info) {
+			read[path] = file
+			continue
+		}
+		switch file, err := load(at, path, info, forms[path], wanted); {
+		case err != nil: // the file stays out of the result, and so counts as different
+		case info.Mode().IsRegular() && isIdleJournal(file, at):
+			delete(found, path)
+		default:
+			read[path] = file
+		}
+	}
+	return have.With(read)
 }
 
 // differences returns the paths that have to be replaced. A database's path stands for its journals too, since they

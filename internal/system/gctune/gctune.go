@@ -29,33 +29,50 @@ const (
 
 // Tune adjusts the GC percentage to the cost of collections, until ctx ends. It leaves the setting
 // alone if GOGC is set or the program changes it.
-func Tune(ctx context.Context) {
+//
+// blockSize is the size of the objects in which the program keeps large data without pointers. They cost a collection
+// next to nothing, so the heap gets no room to grow for them.
+func Tune(ctx context.Context, blockSize int) {
+	collected := make(chan struct{}, 1)
+	notifyOfCollections(ctx, collected)
+	tune(ctx, blockSize, collected)
+}
+
+func tune(ctx context.Context, blockSize int, collected <-chan struct{}) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
-	percent := most
+	percent := most // what is in force
+	byCost := most  // what the cost of collections calls for
 	var m meter
 	m.update(readTotals())
 	tick := pause.NewTicker(period)
 	defer tick.Stop()
 	for {
+		periodIsOver := false
 		select {
 		case <-tick.C:
+			periodIsOver = true
+		case <-collected: // blocks may double the heap within one period
 		case <-ctx.Done():
 			return
 		}
 		if inForce() != percent {
 			return
 		}
-		m.update(readTotals())
+		now := readTotals()
 		objects, free := heap()
-		needed := m.neededPercent()
-		// A lower percentage may start a collection at once, so a short lull must not lower it all the way.
-		if next := min(max(needed, percent/2, floor(objects)), most); next != percent {
+		if periodIsOver {
+			m.update(now)
+			// A lower percentage may start a collection at once, so a short lull must not lower it all the way.
+			byCost = min(max(m.neededPercent(), byCost/2, floor(objects)), most)
+		}
+		if next := min(byCost, ceiling(now.live, bytesInBlocks(blockSize))); next != percent {
 			debug.SetGCPercent(next)
 			percent = next
 		}
-		if percent == floor(objects) && needed < percent/2 && tooMuch(objects, free) {
+		isQuiet := periodIsOver && byCost == floor(objects) && m.neededPercent() < byCost/2
+		if isQuiet && tooMuch(objects, free) {
 			debug.FreeOSMemory()
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
+const blockSize = 16 << 10
+
 func TestNeededPercent(t *testing.T) {
 	const gigabyte = 1 << 30
 	now := totals{live: gigabyte}
@@ -68,7 +70,7 @@ func TestTune(t *testing.T) {
 		ended := make(chan struct{})
 		go func() {
 			defer close(ended)
-			Tune(ctx)
+			tune(ctx, blockSize, nil)
 		}()
 		time.Sleep(20*period + period/2)
 		if got := inForce(); got != least {
@@ -100,9 +102,41 @@ func TestFreeMemoryIsReturned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 20*period)
 		defer cancel()
-		Tune(ctx)
+		tune(ctx, blockSize, nil)
 	})
 	if objects, free := heap(); free > 64<<20 {
 		t.Errorf("%d MiB are free beside %d in use", free>>20, objects>>20)
+	}
+}
+
+func TestBlocksGetNoRoomToGrow(t *testing.T) {
+	t.Setenv("GOGC", "")
+	defer debug.SetGCPercent(debug.SetGCPercent(most))
+	blocks := make([][]byte, 8*slack/blockSize)
+	for i := range blocks {
+		blocks[i] = make([]byte, blockSize)
+	}
+	defer runtime.KeepAlive(blocks)
+	runtime.GC()
+	synctest.Test(t, func(t *testing.T) {
+		collected := make(chan struct{})
+		go tune(t.Context(), blockSize, collected)
+		collected <- struct{}{}
+		synctest.Wait()
+		if got := inForce(); got > 25 {
+			t.Errorf("%d percent for a heap of blocks, want at most 25", got)
+		}
+	})
+}
+
+func TestEachCollectionIsNoticed(t *testing.T) {
+	collected := make(chan struct{}, 1)
+	notifyOfCollections(t.Context(), collected)
+	for range 3 {
+		wait.Until(t, "a collection is noticed", func() bool {
+			runtime.GC()
+			return len(collected) > 0
+		})
+		<-collected
 	}
 }

@@ -15,8 +15,13 @@ type Cores float64
 
 func (c Cores) String() string { return fmt.Sprintf("%.2f %% of a core", 100*float64(c)) }
 
+// Bytes is an amount of memory.
+type Bytes int64
+
+func (b Bytes) String() string { return fmt.Sprintf("%d MiB", int64(b)>>20) }
+
 // Quantity is what can be measured.
-type Quantity interface{ time.Duration | Cores }
+type Quantity interface{ time.Duration | Cores | Bytes }
 
 // T is a test.
 type T interface{ Attr(key, value string) }

@@ -24,6 +24,9 @@ func Diff(base, next Set) iter.Seq2[[]byte, bool] {
 		now := next.files
 		for len(old)+len(now) > 0 && !d.stopped {
 			switch {
+			case len(old) > 0 && len(now) > 0 && old[0] == now[0]: // the usual case needs no comparison of paths
+				old = old[1:]
+				now = now[1:]
 			case len(now) == 0, len(old) > 0 && old[0].Path < now[0].Path: // the file was deleted
 				d.beginFile(opDelete, old[0].Path)
 				old = old[1:]

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"strings"
+	"sync"
 	"unique"
 
 	"github.com/zeebo/xxh3"
@@ -157,11 +158,17 @@ func Reread(r io.ReaderAt, earlier Contents, blocks []int64, from int64) (Conten
 	return out.finishWith(io.NewSectionReader(r, out.size, MaxBytes+1))
 }
 
+// readBuffers keeps each of many small files from costing a buffer.
+var readBuffers = sync.Pool{New: func() any { return new(readBuffer) }}
+
+type readBuffer [8 * BlockSize]byte
+
 // finishWith appends the rest of r, and returns the contents.
 func (b *builder) finishWith(r io.Reader) (Contents, error) {
-	buf := make([]byte, min((b.earlier.size-b.size)/BlockSize+1, 8)*BlockSize)
+	buf := readBuffers.Get().(*readBuffer)
+	defer readBuffers.Put(buf)
 	for {
-		n, err := r.Read(buf)
+		n, err := r.Read(buf[:])
 		b.write(buf[:n])
 		switch {
 		case b.size > MaxBytes:

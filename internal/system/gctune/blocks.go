@@ -1,0 +1,44 @@
+package gctune
+
+import (
+	"context"
+	"runtime"
+	"runtime/metrics"
+	"slices"
+)
+
+// ceiling returns the highest percentage for a live heap of which some bytes are blocks. It lets only the rest double.
+func ceiling(live, blocks uint64) int {
+	if blocks < slack || live == 0 { // any program has a few objects of that size
+		return most
+	}
+	room := max(live-min(blocks, live), 2*slack)
+	return min(max(int(most*room/live), least), most)
+}
+
+// bytesInBlocks returns the bytes of the heap's objects that have about the given size.
+func bytesInBlocks(size int) uint64 {
+	s := []metrics.Sample{{Name: "/gc/heap/allocs-by-size:bytes"}, {Name: "/gc/heap/frees-by-size:bytes"}}
+	metrics.Read(s)
+	if s[0].Value.Kind() != metrics.KindFloat64Histogram || s[1].Value.Kind() != metrics.KindFloat64Histogram {
+		return 0
+	}
+	allocated := s[0].Value.Float64Histogram()
+	freed := s[1].Value.Float64Histogram()
+	class := slices.IndexFunc(allocated.Buckets[1:], func(end float64) bool { return end > float64(size) })
+	return (allocated.Counts[class] - freed.Counts[class]) * uint64(size)
+}
+
+// notifyOfCollections puts a token into a channel after each collection, until ctx ends.
+func notifyOfCollections(ctx context.Context, collected chan<- struct{}) {
+	garbage := new(*byte) // a small object without pointers could share its memory with one that lives
+	runtime.AddCleanup(garbage, func(struct{}) {
+		select {
+		case collected <- struct{}{}:
+		default:
+		}
+		if ctx.Err() == nil {
+			notifyOfCollections(ctx, collected)
+		}
+	}, struct{}{})
+}

@@ -1,0 +1,132 @@
+//go:build workers && linux
+
+package workers
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/internal/testkit/goal"
+	"github.com/botnode/botnode/internal/testkit/wait"
+)
+
+const (
+	// maxPeak leaves the bot half of a machine with 1 GB.
+	maxPeak goal.Bytes = 500 << 20
+	// The restart's two times are goals.
+	maxRestartCPU     = time.Second
+	maxRestartSilence = 3 * time.Second
+)
+
+var (
+	grownMiB     = flag.Int("grown.mib", 100, "TestGrownBot: the size of the database")
+	grownUsers   = flag.Int("grown.files", 20_000, "TestGrownBot: the number of small files")
+	grownJournal = flag.String("grown.journal", "wal", "TestGrownBot: the database's journal_mode")
+)
+
+func TestGrownBot(t *testing.T) {
+	skipMeasurementIfShort(t)
+	discordPy.command(t)
+	t.Run("tenth", func(t *testing.T) { grownBot(t, *grownMiB/10, *grownUsers/10) })
+	t.Run("whole", func(t *testing.T) { grownBot(t, *grownMiB, *grownUsers) })
+}
+
+func grownBot(t *testing.T, mib, users int) {
+	p := newProject(t, "--files", "data", "--intents", "guilds,guild_members,guild_messages,message_content")
+	p.include("grown.py")
+	p.deploy("one")
+	p.serving()
+	p.measurePeak(t, "the data is written", func() {
+		p.grown("fill", *grownJournal, fmt.Sprint(mib), fmt.Sprint(users))
+	})
+	p.measurePeak(t, "DELETE and VACUUM", func() { p.grown("vacuum", "0") })
+	want := p.grown("count")
+	p.measurePeak(t, "a migration with both", func() {
+		p.deploy("two", "--migrate", discordPy.runtime+" grown.py vacuum 1")
+	})
+	p.measurePeak(t, "files restore", func() { p.restores("saved-1") })
+	p.measurePeak(t, "backup save", func() { p.OK(p.host(), "backup", "save", filepath.Join(t.TempDir(), "backup")) })
+	p.measureRestarts(t)
+	p.measurePeak(t, "a lost machine is replaced", func() {
+		host := p.host()
+		p.kill(host)
+		p.wipe(host)
+		p.serves("two")
+		p.join(p.living(), host)
+		p.moveTo(host)
+	})
+	if got := p.grown("count"); got != want || !strings.HasPrefix(got, "ok") {
+		t.Errorf("the verdict, the rows and the files are %q, want %q", got, want)
+	}
+	if n := p.Logged("files_unreplicated"); n > 0 {
+		t.Errorf("replication has stopped %d times", n)
+	}
+}
+
+// grown runs grown.py beside the bot, and returns its output.
+func (p *project) grown(args ...string) string {
+	p.T.Helper()
+	res := p.exec("", p.host(), append([]string{"--", discordPy.runtime, "grown.py"}, args...)...)
+	if res.Code != 0 {
+		p.T.Fatalf("grown.py %q: exit code %d: %s", args, res.Code, res.Stderr)
+	}
+	return res.Stdout
+}
+
+// measurePeak reports the most resident memory that any node has from the beginning of an action, until all nodes have
+// applied its writes.
+func (p *project) measurePeak(t *testing.T, what string, action func()) {
+	procFile := func(id, name string) string { return fmt.Sprintf("/proc/%d/%s", p.Nodes[id].Proc.PID(), name) }
+	for _, id := range nodes {
+		const resetPeak = "5" // proc_pid_clear_refs(5)
+		p.Must(os.WriteFile(procFile(id, "clear_refs"), []byte(resetPeak), 0))
+	}
+	action()
+	p.answers("!read data/users/0.json", `{"id":0}`)
+	var peak goal.Bytes
+	for _, id := range nodes {
+		wait.For(t, id+" has applied the writes", func() error {
+			_, err := p.Client(id).Files().Summary(t.Context())
+			return err
+		})
+		_, rest, _ := strings.Cut(p.contents(procFile(id, "status")), "VmHWM:")
+		var kib int64
+		_, err := fmt.Sscan(rest, &kib)
+		p.Must(err)
+		peak = max(peak, goal.Bytes(kib<<10))
+	}
+	goal.AtMost(t, "a node's peak memory: "+what, maxPeak, []goal.Bytes{peak}, nil)
+	if peak > maxPeak {
+		t.Errorf("%s: a node has taken %v, want at most %v", what, peak, maxPeak)
+	}
+}
+
+// measureRestarts kills the bot's process, and reports what it takes until the next one answers.
+func (p *project) measureRestarts(t *testing.T) {
+	var cpu, silence []time.Duration
+	for range *times {
+		l := p.numbered(5, "ping")
+		l.served(5 * time.Second) // an earlier end would count as a failed start
+		l.finish()
+		w := p.active()
+		node := p.Nodes[w.node].Proc.PID()
+		before := cpuTime(node)
+		killed := time.Now()
+		p.Must(syscall.Kill(w.pid, syscall.SIGKILL))
+		wait.Until(t, "another process is ready", func() bool {
+			calls := p.calls.read()
+			return calls[len(calls)-1].pid != w.pid
+		})
+		p.serves("two")
+		silence = append(silence, time.Since(killed))
+		cpu = append(cpu, cpuTime(node)-before)
+	}
+	goal.AtMost(t, "a restart after kill -9: the node's CPU", maxRestartCPU, cpu, nil)
+	goal.AtMost(t, "the same: until the next answer", maxRestartSilence, silence, nil)
+}
