@@ -51,7 +51,9 @@ func (a *app) setupCommand() *cobra.Command {
 	fs.String("from", "",
 		"take the bot's data and secrets from `HOST:DIR`, where it has run so far; . for this folder")
 	fs.StringArray("files", nil,
-		"`PATH` of the bot's data, to replicate; may be repeated; '' for none (default: a guess)")
+		"`PATH` of the bot's data, to replicate; may be repeated; '' for none; later it fetches what was left behind "+
+			"(default: all that differs from the release, but code, logs and caches)")
+	fs.StringArrayVar(&o.Leave, "leave", nil, "`PATH` in the old folder that isn't to be taken along; may be repeated")
 	fs.StringArrayVar(&o.NotBots, "not-bot", nil,
 		"`ENTRY` that a refusal names, and that isn't the bot; later runs remember it; may be repeated; '' forgets all")
 	fs.StringVar(&o.PM2App, "pm2-app", "", "the bot's `NAME` among several apps of pm2; none takes nothing from pm2")
@@ -115,7 +117,7 @@ func readSetupFlags(o *setup.Options, cmd *cobra.Command, args []string) (err er
 	}
 	if fs.Changed("files") {
 		o.Files = slices.DeleteFunc(repeated(fs, "files"), func(path string) bool { return path == "" })
-		o.Files = append([]string{}, o.Files...) // nil would ask for a guess
+		o.Files = append([]string{}, o.Files...) // nil would leave the choice to setup
 	}
 	if fs.Changed("install") {
 		o.Install = new(text(fs, "install"))
@@ -232,8 +234,9 @@ func (a *app) runSetup(ctx context.Context, o setup.Options, yes bool) (err erro
 		input = nil
 	}
 	o.Deploy = func(ctx context.Context, c *api.Client, flags []string) error {
-		return a.deployThrough(ctx, c, flags, input)
+		return a.runThrough(ctx, c, append([]string{"deploy"}, flags...), input)
 	}
+	o.Resume = func(ctx context.Context, c *api.Client) error { return a.runThrough(ctx, c, []string{"resume"}, nil) }
 	return setup.Run(ctx, o)
 }
 
@@ -286,10 +289,10 @@ func (a *app) askForNumber(ctx context.Context, question string, most int) int {
 	return 0
 }
 
-// deployThrough runs `botnode deploy` at the node of a client, whatever the user's variables say.
-func (a *app) deployThrough(ctx context.Context, c *api.Client, flags []string, input io.Reader) error {
+// runThrough runs a command of botnode at the node of a client, whatever the user's variables say.
+func (a *app) runThrough(ctx context.Context, c *api.Client, args []string, input io.Reader) error {
 	o := a.o
-	o.Args = append([]string{"deploy"}, flags...)
+	o.Args = args
 	o.Stdin = input
 	o.Extra = nil
 	o.LookupEnv = environOf(map[string]string{
@@ -311,9 +314,11 @@ func (a *caller) backUpProject(ctx context.Context, c *api.Client, p *printer, o
 	if err != nil || !setup.KeepsBackupsHere(secrets) {
 		return
 	}
-	if _, err := setup.SaveBackup(ctx, c, secrets, occasion); err != nil {
+	saved, err := setup.SaveBackup(ctx, c, secrets, occasion)
+	if err != nil {
 		p.warnf("no backup was saved on this computer: %s; `botnode setup` tries again\n", visible(err.Error()))
 		return
 	}
+	p.warnOfStaleFiles(saved)
 	p.printf("saved a backup in %s\n", visible(secrets.BackupDir()))
 }

@@ -8,6 +8,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"debug/buildinfo"
+	"debug/elf"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +18,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strings"
 	"time"
 
@@ -40,6 +42,8 @@ type binarySource struct {
 	archive  string // of a release
 	checkout string
 	member   *machine
+	// fallback is this program, if only its need for this computer's C library speaks against it.
+	fallback string
 }
 
 func (s *binarySource) exists() bool {
@@ -60,6 +64,7 @@ func (s *binarySource) describe() string {
 // binaries finds and reads the binaries for the hosts.
 type binaries struct {
 	given string // the value of --binary, or ""
+	self  string // this program
 	read  map[binarySource][]byte
 }
 
@@ -67,7 +72,8 @@ func newBinaries(given string) (*binaries, error) {
 	if _, err := os.Stat(given); given != "" && err != nil {
 		return nil, badRequest("name a folder with a release's files, a binary, or a checkout", "--binary: %v", err)
 	}
-	return &binaries{given: given, read: map[binarySource][]byte{}}, nil
+	self, _ := os.Executable() // if it is unknown, the other places are left
+	return &binaries{given: given, self: self, read: map[binarySource][]byte{}}, nil
 }
 
 // ownBuild describes this program.
@@ -96,11 +102,11 @@ func archiveName(version, arch string) string {
 	return "botnode_" + number + "_linux_" + arch + ".tar.gz"
 }
 
-// find looks for this program's version for a processor: at --binary; else it is this program itself; else it is beside
-// this program, or can be built from the source that this program was built from.
+// find looks for this program's version for a processor: at --binary; else it is this program itself, if that is static;
+// else it is beside this program, or can be built from the source that this program was built from.
 func (b *binaries) find(arch, version string) binarySource {
 	s := binarySource{build: ownBuild(version), arch: arch}
-	self, _ := os.Executable() // if it is unknown, the other places are left
+	self := b.self
 	_, source, _, _ := runtime.Caller(0)
 	places := []string{filepath.Dir(self), filepath.Dir(filepath.Dir(self)), filepath.Join(source, "../../..")}
 	runsThere := runtime.GOOS == "linux" && runtime.GOARCH == arch
@@ -108,16 +114,42 @@ func (b *binaries) find(arch, version string) binarySource {
 	case b.given != "":
 		places = []string{b.given}
 	case runsThere:
-		s.file = self
-		s.isOwn = true
-		return s
+		s.fallback = self
+		if isStatic(self) {
+			places = nil
+		}
 	}
 	for _, place := range places {
 		if s.findAt(place); s.exists() {
 			break
 		}
 	}
+	if !s.exists() && s.fallback != "" {
+		s.file = self
+		s.isOwn = true
+	}
 	return s
+}
+
+// isStatic reports whether a program needs no C library. One from `go install` needs that of its computer, or a newer.
+func isStatic(program string) bool {
+	file, err := elf.Open(program)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = file.Close() }() // it was only read
+	return !slices.ContainsFunc(file.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP })
+}
+
+// getStatic is the step that gets a binary. If no static one can be had, the hosts may well run this program, and the
+// install finds out whether they do.
+func (r *run) getStatic(ctx context.Context, s step) error {
+	err := r.getBinary(ctx, s)
+	if err != nil && s.binary.fallback != "" && ctx.Err() == nil {
+		r.printf("note: %v\nthe hosts get this program instead, which needs a C library as new as this computer's\n", err)
+		r.binaries.read[*s.binary], err = os.ReadFile(s.binary.fallback)
+	}
+	return err
 }
 
 // findAt takes a place if it has the binary.
@@ -184,6 +216,11 @@ func (s *binarySource) check(binary []byte) error {
 		return fmt.Errorf("that binary is of commit %.12s, and this botnode of %.12s; use one version for both",
 			commit, ownCommit)
 	}
+	// The host would tell another version than setup has recorded for it.
+	isEditedSince := ownCommit != "" && commit != "" && setting(own, "vcs.modified") != setting(info, "vcs.modified")
+	if s.checkout != "" && isEditedSince {
+		return errors.New("that checkout has changed since this botnode was built; install botnode from it again")
+	}
 	return nil
 }
 
@@ -202,9 +239,15 @@ func buildIn(ctx context.Context, checkout, arch string) ([]byte, error) {
 	defer func() { _ = os.RemoveAll(dir) }() // it is in the temporary folder anyway
 	file := filepath.Join(dir, "botnode")
 	args := []string{"build", "-trimpath", "-ldflags=-s -w", "-o", file, "./cmd/botnode"}
+	// The version of a downloaded module gets only into a program that is installed by that version.
+	if own, ok := debug.ReadBuildInfo(); ok && runtime.GOOS+runtime.GOARCH == "linux"+arch {
+		if version := "@" + own.Main.Version; strings.HasSuffix(checkout, version) {
+			args = []string{"install", "-trimpath", "-ldflags=-s -w", module + "/cmd/botnode" + version}
+		}
+	}
 	cmd := exec.CommandContext(ctx, "go", args...)
 	cmd.Dir = checkout
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH="+arch)
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS=linux", "GOARCH="+arch, "GOBIN="+dir)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("go build: %w\n%s", err, bytes.TrimSpace(out))
 	}

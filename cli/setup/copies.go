@@ -23,6 +23,9 @@ type dataCopy struct {
 	// secretFiles are replicated too.
 	secretFiles []string
 	files       []fileInfo // what the source has of both
+	left        []leftPath
+	// overriding are the replicated paths that the release has with other contents.
+	overriding []string
 	// unreadable says why the source couldn't be listed. It may have data all the same.
 	unreadable error
 	// isSaved says that pm2 has saved the bot with this folder, so that the copy has variables too.
@@ -55,7 +58,9 @@ func (c *dataCopy) filesIn(paths ...string) []fileInfo {
 
 // present returns those paths of which the copy has a file.
 func (c *dataCopy) present(paths []string) []string {
-	return slices.DeleteFunc(slices.Clone(paths), func(name string) bool { return len(c.filesIn(name)) == 0 })
+	return slices.DeleteFunc(slices.Clone(paths), func(name string) bool {
+		return !slices.ContainsFunc(c.files, func(f fileInfo) bool { return fileset.Covers([]string{name}, f.name) })
+	})
 }
 
 // findCopies returns this folder's copy, and after it those of --from and of the hosts. It leaves out a folder that has
@@ -86,8 +91,10 @@ func (r *run) findCopies(ctx context.Context, f *facts) []*dataCopy {
 		for _, dir := range slices.Compact(slices.Sorted(slices.Values(append(m.folders(), searched...)))) {
 			// After a first start that has failed, a node's folder has what an earlier run has chosen.
 			hasDeployed := m.cluster() != "" && f.cluster != nil && f.cluster.hasReleases
-			if !hasDeployed || dir != m.instance.BotDir() {
-				c := r.bot.readCopy(ctx, &Folder{Host: m.host, Dir: dir})
+			isOfNode := hasDeployed && dir == m.instance.BotDir()
+			// The folder of --from isn't read twice, since a running bot would make it look like another copy.
+			if folder := (&Folder{Host: m.host, Dir: dir}); !isOfNode && folder.String() != r.from() {
+				c := r.bot.readCopy(ctx, folder)
 				c.isSaved = r.hasSavedBot(f, m, dir)
 				add(c)
 			}
@@ -124,7 +131,8 @@ func (r *run) printCopies(copies []*dataCopy) {
 		} else if len(c.present(c.data)) == 0 {
 			r.printf("       no data\n")
 		}
-		for _, name := range c.present(slices.Concat(c.data, c.secretFiles)) {
+		paths := c.present(slices.Concat(c.data, c.secretFiles))
+		for _, name := range paths[:min(len(paths), maxPaths)] { // the plan refuses a copy with more
 			sum := measureOf(c.filesIn(name))
 			r.printf("       %s: %s\n", name, r.SizeAndAge(sum.bytes, sum.changed))
 		}
@@ -144,7 +152,7 @@ func measureOf(files []fileInfo) (m measure) {
 // askForCopy asks which copy goes live, if that is all that a plan lacks. It reports whether it has got an answer,
 // which then counts as --from does.
 func (r *run) askForCopy(ctx context.Context, p *plan) (bool, error) {
-	if !p.lacksChoice || len(p.problems) > 1 || r.Choose == nil {
+	if !p.lacksChoice || p.obstacles() > 1 || r.Choose == nil {
 		return false, nil
 	}
 	number := r.Choose(ctx, "Which copy goes live? The others stay as they are.", len(r.found.copies))

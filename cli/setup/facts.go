@@ -44,6 +44,9 @@ type facts struct {
 	// cluster is nil if no member has answered that has a leader. clusterErr says why, if any member is running.
 	cluster    *cluster
 	clusterErr error
+	// releaseID is that of the current release, and paths are the replicated ones. See lookAtMove.
+	releaseID uint64
+	paths     []string
 
 	// backup is the backup that --restore has found, and backupErr says why there is none.
 	backup    *backup

@@ -36,6 +36,7 @@ type botFolder struct {
 	packed *pack.Packed // nil if the folder can't be packed
 	// named has the paths of --files. It is nil without that flag.
 	named []string
+	leave []string // the paths of --leave
 	// dataCopy is that of --from, or else this folder's.
 	dataCopy
 	serverToken string       // the bot's token on the old server
@@ -43,24 +44,14 @@ type botFolder struct {
 	former      former
 }
 
-// readBotFolder returns an error only if it can't read the old server, or if --files is wrong.
+// readBotFolder returns an error only if it can't read the old server, or if --files or --leave is wrong.
 func readBotFolder(ctx context.Context, o *Options) (b *botFolder, err error) {
 	b = &botFolder{dataCopy: dataCopy{source: localFolder(o.Dir)}, build: o.Build}
-	if o.Files != nil {
-		b.named = []string{}
-	}
 	if o.From != nil {
 		b.source = o.From
 	}
-	for _, given := range o.Files {
-		if fileset.HasWildcard(given) {
-			return nil, badRequest("name its folder instead", "--files: %s is a pattern", given)
-		}
-		name, err := pack.CleanPath(given)
-		if err != nil {
-			return nil, badRequest("name a file or a folder inside the bot's folder", "--files: %v", err)
-		}
-		b.named = append(b.named, name)
+	if err := b.readPaths(o); err != nil {
+		return nil, err
 	}
 	if b.packed = b.readCode(ctx, o); b.packed == nil {
 		return b, nil
@@ -69,7 +60,7 @@ func readBotFolder(ctx context.Context, o *Options) (b *botFolder, err error) {
 		return nil, b.unreadable
 	}
 	for _, name := range b.packed.Secrets() {
-		if !slices.Contains(b.secretFiles, name) {
+		if !slices.Contains(b.secretFiles, name) && !fileset.Covers(b.leave, name) {
 			b.notes = append(b.notes, fmt.Sprintf("%s has no %s, and this folder's isn't sent", b.source, name))
 		}
 	}
@@ -80,25 +71,64 @@ func readBotFolder(ctx context.Context, o *Options) (b *botFolder, err error) {
 	return b, b.findServerToken(ctx)
 }
 
-// readCopy finds the bot's data and secrets in a folder.
+func (b *botFolder) readPaths(o *Options) (err error) {
+	if b.named, err = cleanPaths("--files", o.Files); err != nil {
+		return err
+	}
+	if o.Leave, err = cleanPaths("--leave", o.Leave); err != nil {
+		return err
+	}
+	b.leave = o.Leave
+	for _, name := range b.leave {
+		if fileset.Covers(b.named, name) {
+			return badRequest("give --files only the paths beside it", "--leave: --files takes %s along", name)
+		}
+	}
+	return nil
+}
+
+// cleanPaths returns nil only for nil.
+func cleanPaths(flag string, given []string) (paths []string, err error) {
+	paths = slices.Clone(given)
+	for i, each := range given {
+		if fileset.HasWildcard(each) {
+			return nil, badRequest("name its folder instead", "%s: %s is a pattern", flag, each)
+		}
+		if paths[i], err = pack.CleanPath(each); err != nil {
+			return nil, badRequest("name a file or a folder inside the bot's folder", "%s: %v", flag, err)
+		}
+	}
+	return paths, nil
+}
+
+// readCopy finds the bot's data and secrets in a folder, and what is left behind there.
 func (b *botFolder) readCopy(ctx context.Context, from source) *dataCopy {
-	c := &dataCopy{source: from, data: b.named}
-	if c.files, c.unreadable = from.list(ctx); c.unreadable != nil {
+	release := b.packed.Set
+	found, err := compare(ctx, from, release, b.leave)
+	c := &dataCopy{source: from, data: fileset.Roots(b.named), unreadable: err}
+	if err != nil {
 		return c
 	}
-	slices.SortFunc(c.files, func(x, y fileInfo) int { return strings.Compare(x.name, y.name) })
-	var names []string
-	for _, f := range c.files {
-		names = append(names, f.name)
+	var differing []string
+	for _, f := range found.differing() {
+		differing = append(differing, f.name)
 	}
-	c.secretFiles = secretsAmong(names, b.packed)
+	c.secretFiles = secretsAmong(fileset.Uncovered(b.leave, differing), b.packed)
 	if b.named == nil {
-		c.data = proposeData(names, b.packed.Set, c.secretFiles)
+		var unseen []string
+		if !found.isOfServer {
+			unseen = proposeData(found.files, release, c.secretFiles)
+		}
+		c.data = found.data(c.secretFiles, unseen)
 	}
-	c.data = fileset.Roots(c.data)
-	// A database's -shm has no data, and changes when the database is only read.
-	isIndex := func(f fileInfo) bool { return strings.HasSuffix(f.name, "-shm") }
-	c.files = slices.DeleteFunc(c.filesIn(slices.Concat(c.data, c.secretFiles)...), isIndex)
+	taken := fileset.Roots(c.data, c.secretFiles)
+	c.files = found.files
+	c.files = c.filesIn(taken...)
+	c.left = found.leftBehind(taken)
+	differsInRelease := slices.DeleteFunc(differing, func(name string) bool { return release.Get(name) == nil })
+	c.overriding = slices.DeleteFunc(taken, func(root string) bool {
+		return !slices.ContainsFunc(differsInRelease, func(name string) bool { return fileset.Within(name, root) })
+	})
 	return c
 }
 
@@ -139,15 +169,14 @@ func (b *botFolder) readCode(ctx context.Context, o *Options) *pack.Packed {
 	return packed
 }
 
-// secretsAmong returns those files of a source that look like the bot's settings, and that a release leaves out.
+// secretsAmong returns those files that look like the bot's settings. The release lacks them all, or has others.
 func secretsAmong(files []string, packed *pack.Packed) []string {
 	known := packed.Secrets()
 	return slices.DeleteFunc(slices.Clone(files), func(name string) bool {
 		inUsualFolder := slices.Contains([]string{".", "config", "src"}, path.Dir(name))
 		hasUsualName := name == dotEnv || filekind.Is(name, filekind.Settings)
 		isCompiled := packed.Set.Get(strings.TrimSuffix(name, ".js")+".ts") != nil
-		isLeftOut := packed.Set.Get(name) == nil && !isCompiled
-		looksSecret := inUsualFolder && hasUsualName && isLeftOut
+		looksSecret := inUsualFolder && hasUsualName && !isCompiled
 		return !looksSecret && !slices.Contains(known, name)
 	})
 }

@@ -45,10 +45,14 @@ func TestWhatAFolderHas(t *testing.T) {
 		}, "python bot.py", "[database/bot.db] | [] | [python]"},
 		"a path that the code puts together": {files{
 			"bot.js": "open(path.join(__dirname, 'store', 'a.db'))", "b.js": "new Database('b.db')", "store/b.db": "",
-		}, "node bot.js", "[store/b.db] | [] | [node]"},
+		}, "node bot.js", "[store] | [] | [node]"},
 		"JSON": {files{
 			"bot.js": "fs.writeFileSync('./coins.json', x)", "coins.json": "", "words.json": "", "levels.json": "", ".gitignore": "levels.json",
 		}, "node bot.js", "[coins.json levels.json] | [] | [node]"},
+		"all that git ignores, but the cluster's tokens": {files{
+			"bot.js": "code", "guilds/1.json": "", "ci": "bnadmin.ci." + strings.Repeat("x", 32), "ssh.pem": "",
+			".gitignore": "guilds\nci\n*.pem",
+		}, "node bot.js", "[guilds] | [] | [node]"},
 		".env": {files{"bot.js": "code", ".env": "A=1"}, "node bot.js", "[] | [.env] | [node]"},
 		"pnpm": {files{
 			"bot.js": "code", "package.json": `{"dependencies": {"a": "1"}}`, "pnpm-lock.yaml": "",

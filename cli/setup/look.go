@@ -58,7 +58,10 @@ func (r *run) look(ctx context.Context) (*facts, error) {
 		return f, ctx.Err()
 	}
 	probePorts(ctx, f.wanted())
-	if f.bringsData() {
+	if err := r.lookAtMove(ctx, f); err != nil {
+		return nil, err
+	}
+	if f.bringsData() && !f.isInstalledInAdvance() { // the search takes long, and by now the bot may be offline
 		f.copies = r.findCopies(ctx, f)
 	}
 	r.lookAtRemains(ctx, f)
@@ -66,6 +69,22 @@ func (r *run) look(ctx context.Context) (*facts, error) {
 		return f, r.lookAtGo(ctx, f)
 	}
 	return r.lookAtFormer(ctx, f)
+}
+
+// lookAtMove reads what a run needs to know to finish a move, or to fetch files that the move has left behind.
+func (r *run) lookAtMove(ctx context.Context, f *facts) error {
+	mayFetch := f.hasServed() && len(r.Files) > 0
+	if !mayFetch && !f.isStoppedForMove() {
+		return nil
+	}
+	via := cmp.Or(f.machinesThat(func(m *machine) bool { return m.cluster() != "" && m.id == f.cluster.status.ID })...)
+	return try(ctx, startWait, func(ctx context.Context) error {
+		releases, releasesErr := r.client(via).Releases().Progress(ctx, 0)
+		files, filesErr := r.client(via).Files().Summary(ctx)
+		f.releaseID = currentID(&releases)
+		f.paths = files.Paths
+		return cmp.Or(releasesErr, filesErr)
+	})
 }
 
 // askMachines calls ask for all machines at once, except for those that have failed before.

@@ -23,6 +23,7 @@ const (
 	leave         action = "leave"    // has a running member leave
 	retire        action = "retire"   // turns off the node of a host that has left
 	restart       action = "restart"  // restarts a member with other files, while all others are up
+	stayOffline   action = "offline"  // keeps the cluster from Discord while the old bot runs
 	storeToken    action = "token"    // stores the bot's token
 	restore       action = "restore"  // restores a backup
 	remember      action = "remember" // makes the project's tokens, and writes its files
@@ -30,6 +31,9 @@ const (
 	carryOver     action = "pm2"      // sets the variables and the keys that the bot had from pm2
 	setHome       action = "home"     // has the bot prefer a node; it comes earlier if the former home leaves
 	deployCode    action = "deploy"   // deploys for the first time
+	deployStopped action = "advance"  // deploys for the first time, and keeps the bot stopped
+	startBot      action = "resume"   // connects to Discord, and ends that stop
+	fetchFiles    action = "fetch"    // brings in files that the move has left behind
 	deployCommand action = "command"  // deploys again, to change the bot's command
 	saveBackup    action = "backup"   // saves a backup on this computer
 	verify        action = "verify"   // waits for the bot and its spare nodes
@@ -61,18 +65,25 @@ type warning struct {
 	choices []string
 }
 
-// plan is what a run does. It is carried out only if it has no problems.
+// plan is what a run does. It is carried out only if it has no obstacles.
 type plan struct {
 	seen     []string // the copies of the bot's data
 	steps    []step
 	notes    []string
 	warnings []warning
 	problems []problem
+	// afterwards says how many of the last problems are to be mended only after the steps: the old bot may run so long.
+	afterwards int
+	// taken and left describe the paths that a move takes along, and leaves behind.
+	taken, left []string
 	// partial says that the steps only start nodes, and that the rest can be planned when those answer.
 	partial bool
 	// lacksChoice says that one of the problems is the question which copy of the data goes live.
 	lacksChoice bool
 }
+
+// obstacles returns the number of the problems that keep the steps from being taken.
+func (p *plan) obstacles() int { return len(p.problems) - p.afterwards }
 
 // changesCluster reports whether the plan does anything that the user has to agree to.
 func (p *plan) changesCluster() bool {

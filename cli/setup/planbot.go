@@ -18,6 +18,9 @@ import (
 const cureNoToken = "put DISCORD_TOKEN=... into the file .env, or set that variable for this command"
 
 func (p *planner) planBot() {
+	if p.worksInAdvance() && !p.hasNoShards() {
+		p.add(step{action: stayOffline}, "keep the cluster from connecting to Discord for now: shards=%s", noShards)
+	}
 	p.planToken()
 	restores := p.request.Restore && p.isEmpty()
 	if restores {
@@ -34,10 +37,7 @@ func (p *planner) planBot() {
 	if p.startsBot() && !restores {
 		p.planFirstDeploy()
 	} else {
-		p.checkFromWasTaken()
-		if p.request.Files != nil {
-			p.note("--files is only for the bot's first start; `botnode files add` has the cluster replicate more")
-		}
+		p.planLaterFiles()
 	}
 	p.checkCommand()
 	if p.deploysCommand() && p.hasOtherToken {
@@ -47,6 +47,13 @@ func (p *planner) planBot() {
 	} else if p.deploysCommand() {
 		p.add(step{action: deployCommand}, "deploy this folder, with the command `%s`",
 			shellword.Join(p.request.Command))
+	}
+	if p.worksInAdvance() {
+		p.note("leave the old bot running during these steps. After its stop, setup copies the data and starts the bot")
+		return
+	}
+	if p.finishesMove() {
+		p.add(step{action: startBot}, "connect to Discord, and start the bot")
 	}
 	p.add(step{action: saveBackup}, "save a backup in %s", p.known.BackupDir())
 	p.add(step{action: verify}, "wait until the bot runs, and each node could take it over")
@@ -86,27 +93,14 @@ func (p *planner) planFirstDeploy() {
 		p.refuse(cmp.Or(errs.Hint(b.err), "run this command in the bot's folder"), "%v", b.err)
 		return
 	}
-	var parts []string
-	if len(b.data) > 0 {
-		parts = append(parts, "replicate "+strings.Join(b.data, ", "))
-	}
-	if len(b.secretFiles) > 0 {
-		parts = append(parts, "send "+strings.Join(b.secretFiles, ", ")+" as secrets")
-	}
-	if p.cluster != nil && p.choosesAnew() {
-		parts = append(parts, "drop all files that the cluster has got before, and what it has got from pm2")
+	if p.worksInAdvance() && p.isInstalledInAdvance() {
+		return
 	}
 	if p.checkChoice() {
-		if len(parts) > 0 {
-			p.add(step{action: bringData}, "from %s: %s", b.source, strings.Join(parts, "; "))
-		}
+		p.accountForFiles()
+		p.planData()
 		p.planFormer()
 		p.planHome()
-	}
-	if p.request.Files == nil && len(b.data) == 0 {
-		p.note("no file looks like the bot's data; if it has any, name each path with --files PATH")
-	} else if p.request.Files == nil {
-		p.note("the paths to replicate are a guess; --files PATH names others")
 	}
 	if note := b.envFileNote(); note != "" {
 		p.note("%s", note)
@@ -116,5 +110,31 @@ func (p *planner) planFirstDeploy() {
 	if b.build != nil && *b.build != "" {
 		building = fmt.Sprintf(", and build it with `%s`", *b.build)
 	}
-	p.add(step{action: deployCode}, "deploy this folder%s", building)
+	switch {
+	case p.isInstalledInAdvance():
+	case p.worksInAdvance(), p.finishesMove():
+		p.add(step{action: deployStopped}, "deploy this folder%s, without starting the bot", building)
+	default:
+		p.add(step{action: deployCode}, "deploy this folder%s", building)
+	}
+}
+
+func (p *planner) planData() {
+	b := p.bot
+	var parts []string
+	if len(b.data) > 0 {
+		parts = append(parts, "replicate "+strings.Join(b.data[:min(len(b.data), maxPaths)], ", "))
+		if p.worksInAdvance() {
+			parts[0] += " after the old bot's stop"
+		}
+	}
+	if len(b.secretFiles) > 0 {
+		parts = append(parts, "send "+strings.Join(b.secretFiles, ", ")+" as secrets")
+	}
+	if p.cluster != nil && p.choosesAnew() && !p.isInstalledInAdvance() {
+		parts = append(parts, "drop all files that the cluster has got before, and what it has got from pm2")
+	}
+	if len(parts) > 0 {
+		p.add(step{action: bringData}, "from %s: %s", b.source, strings.Join(parts, "; "))
+	}
 }

@@ -14,8 +14,9 @@ import (
 // This file plans the move from the place where the bot has run so far: which copy of its data goes live, and that the
 // old bot stays off.
 
-// checkOldBots refuses while the bot runs elsewhere, or would be started there again.
+// checkOldBots refuses while the bot runs elsewhere, or would be started there again. It adds the last problems.
 func (p *planner) checkOldBots() {
+	before := len(p.problems)
 	seen := map[string]bool{} // the old server may be one of the hosts
 	if from := p.request.From; from != nil {
 		p.checkOldBot(from.Host.String(), nodeName(from.Host), &p.oldAtFrom, seen)
@@ -24,6 +25,9 @@ func (p *planner) checkOldBots() {
 		p.checkOldBot(m.host.String(), nodeName(m.host), &m.oldBot, seen)
 	}
 	p.checkOldBot("this computer", here, &p.oldHere, seen)
+	if p.worksInAdvance() {
+		p.afterwards = len(p.problems) - before
+	}
 }
 
 func (p *planner) checkOldBot(where, id string, old *oldBot, seen map[string]bool) {

@@ -11,7 +11,6 @@ import (
 )
 
 var (
-	dataFolder = regexp.MustCompile(`(?i)^(data|db|database|databases|storage)$`)
 	// namedFile matches a file that the code names by itself, and not as the end of a longer path.
 	namedFile = regexp.MustCompile("(?:\\w\\(|[:=])\\s*[\"'`](?:sqlite(?:\\+\\w+)?:///?)?([\\w./-]+\\.\\w+)[\"'`]")
 	// writtenJSON matches a JSON file that the code writes, in JavaScript or in Python.
@@ -27,37 +26,20 @@ var (
 	besideSource = regexp.MustCompile(`__dirname|__file__|import\.meta`)
 )
 
-// proposeData guesses which paths hold the bot's data. files are those of the folder in which the bot has run, and code
-// is the release. A path that only the code names is proposed too, since the bot may never have run in that folder.
-func proposeData(files []string, code fileset.Set, secrets []string) (paths []string) {
-	for _, name := range files {
-		top, _, isInFolder := strings.Cut(name, "/")
-		isInDataFolder := isInFolder && dataFolder.MatchString(top)
-		isLeftOut := code.Get(name) == nil && !slices.Contains(secrets, name)
-		isJSON := path.Ext(name) == ".json"
-		switch kind := filekind.Of(name); {
-		case kind.Is(filekind.BuildFolder | filekind.Disposable):
-			continue
-		case kind.Is(filekind.Database):
-			paths = append(paths, name)
-		case isInDataFolder && isLeftOut && !kind.Is(filekind.Source):
-			paths = append(paths, name)
-		case !isInFolder && isLeftOut && isJSON && !kind.Is(filekind.Code|filekind.Tooling):
+// proposeData guesses at the data that no comparison shows, because the release is made of the very folder whose data
+// goes live: the files that the bot writes and git tracks, and those that it has yet to create.
+func proposeData(files []fileInfo, code fileset.Set, secrets []string) (paths []string) {
+	for _, name := range fileset.Roots(namedByCode(code)) {
+		// The code may have put a folder before that name.
+		isElsewhere := func(f fileInfo) bool {
+			isTakenAnyway := code.Get(f.name) == nil || filekind.Is(f.name, filekind.Database)
+			return path.Base(f.name) == path.Base(name) && isTakenAnyway
+		}
+		if !slices.ContainsFunc(files, isElsewhere) && !slices.Contains(secrets, name) {
 			paths = append(paths, name)
 		}
 	}
-	for _, name := range namedByCode(code) {
-		hasItsName := func(found string) bool { return path.Base(found) == path.Base(name) }
-		if !slices.ContainsFunc(paths, hasItsName) && !slices.Contains(secrets, name) {
-			paths = append(paths, name)
-		}
-	}
-	for i, name := range paths {
-		paths[i] = widen(name, code)
-	}
-	all := slices.Clone(paths)
-	paths = slices.DeleteFunc(paths, func(name string) bool { return isJournal(name, all) })
-	return fileset.Roots(paths)
+	return paths
 }
 
 // namedByCode returns the databases that the code names, and the JSON files that it writes.
@@ -107,28 +89,4 @@ func writtenThroughVariables(source, text string) (names []string) {
 		names = append(names, name)
 	}
 	return names
-}
-
-// widen returns the folder for data that a file is in, so that the bot's later files there are replicated too. It
-// returns the file itself if the release has other files in that folder, because a deploy couldn't change those.
-func widen(name string, code fileset.Set) string {
-	top, _, isInFolder := strings.Cut(name, "/")
-	if !isInFolder || !dataFolder.MatchString(top) {
-		return name
-	}
-	for f := range code.All() {
-		isPlaceholder := f.Kind == fileset.Folder || filekind.Is(f.Path, filekind.Placeholder)
-		isData := f.Path == name || filekind.Is(f.Path, filekind.Database) || isJournal(f.Path, []string{name})
-		if fileset.Within(f.Path, top) && !isPlaceholder && !isData {
-			return name
-		}
-	}
-	return top
-}
-
-// isJournal reports whether a file belongs to one of the databases among paths, which is replicated with it.
-func isJournal(name string, paths []string) bool {
-	return slices.ContainsFunc(paths, func(database string) bool {
-		return name == database+"-shm" || slices.Contains(fileset.Journals(database), name)
-	})
 }

@@ -32,8 +32,8 @@ type Options struct {
 	Upgrade  bool
 	DryRun   bool
 
-	// Files are the paths to replicate. If it is nil, setup proposes some.
-	Files []string
+	// Files are the paths to replicate. If it is nil, setup chooses them, outside the paths of Leave.
+	Files, Leave []string
 	// From is the folder on the server that has run the bot so far, or nil.
 	From *Folder
 	// FromHere says that the data of Dir goes live, even if a server has other data.
@@ -68,6 +68,8 @@ type Options struct {
 	BotToken func() (string, error)
 	// Deploy runs `botnode deploy` with flags, through a client that has the right to.
 	Deploy func(ctx context.Context, c *api.Client, flags []string) error
+	// Resume runs `botnode resume`.
+	Resume func(ctx context.Context, c *api.Client) error
 	// Ago says for people how long ago something was.
 	Ago func(time.Time) string
 	// Decrypt verifies a backup, and returns it in clear.
@@ -92,6 +94,8 @@ type run struct {
 	found    *facts
 	// namesCommand and hasOtherToken are explained at facts.
 	namesCommand, hasOtherToken bool
+	// hasAgreedToStart says that the user has stopped the old bot, and has told this run to go on.
+	hasAgreedToStart bool
 	// exportedVersion is the worker's version when its export began.
 	exportedVersion uint64
 	builds          goBuilds
@@ -112,6 +116,9 @@ func Run(ctx context.Context, o Options) error {
 			return errs.WithHint(err, hintJournal(r.found.members()...))
 		}
 	}
+	for err == nil && p.afterwards > 0 {
+		p, err = r.finishMove(ctx, p)
+	}
 	switch {
 	case err != nil || r.DryRun:
 	case r.Uninstall:
@@ -130,14 +137,17 @@ func (r *run) round(ctx context.Context) (p *plan, err error) {
 		return nil, err
 	}
 	r.printPlan(p)
-	if len(p.problems) > 0 {
-		return p, fmt.Errorf("%w: %s to mend first", errs.ErrRefused, plural.Of(len(p.problems), "problem"))
+	if p.obstacles() > 0 {
+		return p, fmt.Errorf("%w: %s to mend first", errs.ErrRefused, plural.Of(p.obstacles(), "problem"))
 	}
 	if r.DryRun {
 		r.printf("this was a dry run: nothing was changed\n")
+		if p.afterwards > 0 {
+			return p, errs.WithHint(errOldBotRuns, "leave it running; without --dry-run, setup says when to stop it")
+		}
 		return p, nil
 	}
-	if p.changesCluster() {
+	if isAgreed := r.hasAgreedToStart && r.found.isInstalledInAdvance(); p.changesCluster() && !isAgreed {
 		if p, err = r.confirm(ctx, p); err != nil {
 			return nil, err
 		}
@@ -183,7 +193,7 @@ func (r *run) confirm(ctx context.Context, shown *plan) (now *plan, err error) {
 	}
 	now = makePlan(r.found)
 	isSame := slices.EqualFunc(shown.steps, now.steps, func(a, b step) bool { return a.text == b.text })
-	if !isSame || len(now.problems) > 0 {
+	if !isSame || now.obstacles() > 0 {
 		err := fmt.Errorf("%w: the hosts have changed since the plan was made", errs.ErrRefused)
 		return nil, errs.WithHint(err, "run the same command again for a new plan")
 	}

@@ -15,13 +15,19 @@ func (r *run) printBot() {
 	}
 }
 
-func (r *run) printPlan(p *plan) {
-	if len(p.seen) > 0 {
-		r.printf("\nthe copies of the bot's data:\n")
+func (r *run) printList(title string, lines []string) {
+	if len(lines) > 0 {
+		r.printf("\n%s:\n", title)
 	}
-	for _, line := range p.seen {
+	for _, line := range lines {
 		r.printf("  %s\n", line)
 	}
+}
+
+func (r *run) printPlan(p *plan) {
+	r.printList("the copies of the bot's data", p.seen)
+	r.printList("taken along", p.taken)
+	r.printList("left behind; `"+fetchCommand(r.from())+"` fetches a path after the move", p.left)
 	if len(p.steps) > 0 {
 		r.printf("\nthe plan:\n")
 	}
@@ -38,8 +44,11 @@ func (r *run) printPlan(p *plan) {
 			r.printf("  - %s\n", choice)
 		}
 	}
-	for _, each := range p.problems {
+	for _, each := range p.problems[:p.obstacles()] {
 		r.printf("problem: %s\n  cure: %s\n", each.what, each.cure)
+	}
+	for _, each := range p.problems[p.obstacles():] {
+		r.printf("to mend after these steps: %s\n  cure: %s\n", each.what, each.cure)
 	}
 }
 

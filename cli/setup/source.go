@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/internal/hosts/ssh"
+	"github.com/botnode/botnode/internal/storage/backupfile"
 	"github.com/botnode/botnode/internal/workerfiles/filekind"
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
 	"github.com/botnode/botnode/internal/workerfiles/filetar"
@@ -23,7 +24,7 @@ import (
 // source is a folder with the bot's data and secrets. It is only ever read.
 type source interface {
 	fmt.Stringer
-	// list returns the folder's files, without dependencies.
+	// list returns the folder's files and empty folders. It doesn't enter folders such as node_modules.
 	list(ctx context.Context) ([]fileInfo, error)
 	// load reads files and folders, with the journals of databases. It leaves out the paths that don't exist.
 	load(ctx context.Context, paths []string) (fileset.Set, error)
@@ -34,6 +35,10 @@ type fileInfo struct {
 	name    string
 	size    int64
 	changed time.Time
+	// isFolder says that it is an empty folder, or one that wasn't entered.
+	isFolder bool
+	// isUnfit says that it can't be read, or that it is a token, a key or a backup of a cluster.
+	isUnfit bool
 }
 
 func (f fileInfo) equal(other fileInfo) bool {
@@ -46,25 +51,38 @@ type localFolder string
 // String implements fmt.Stringer.
 func (localFolder) String() string { return "this folder" }
 
-func (dir localFolder) list(context.Context) (files []fileInfo, err error) {
-	folder := os.DirFS(string(dir))
-	err = fs.WalkDir(folder, ".", func(name string, entry fs.DirEntry, err error) error {
-		switch {
-		case err != nil:
-			return fs.SkipDir // a folder that can't be read can't be sent either
-		case entry.IsDir() && name != "." && filekind.IsFolder(entry.Name(), filekind.Foreign):
-			return fs.SkipDir
-		case !entry.IsDir():
-			file := fileInfo{name: name}
-			if info, err := fs.Stat(folder, name); err == nil { // load reports a file that can't be read
-				file.size = info.Size()
-				file.changed = info.ModTime()
+func (dir localFolder) list(context.Context) ([]fileInfo, error) { return dir.listIn("") }
+
+// listIn lists a folder, whose name is empty or ends in a slash.
+func (dir localFolder) listIn(folder string) (files []fileInfo, err error) {
+	entries, err := os.ReadDir(filepath.Join(string(dir), filepath.FromSlash(folder)))
+	for _, entry := range entries {
+		file := dir.describe(folder+entry.Name(), entry.IsDir())
+		if file.isFolder && !filekind.Is(file.name, filekind.Local) {
+			below, err := dir.listIn(file.name + "/")
+			if file.isUnfit = err != nil; len(below) > 0 {
+				files = append(files, below...)
+				continue
 			}
-			files = append(files, file)
 		}
-		return nil
-	})
+		files = append(files, file)
+	}
 	return files, err
+}
+
+func (dir localFolder) describe(name string, isFolder bool) fileInfo {
+	local := filepath.Join(string(dir), filepath.FromSlash(name))
+	info, err := os.Stat(local)
+	if err != nil {
+		return fileInfo{name: name, isUnfit: true}
+	}
+	file := fileInfo{name: name, changed: info.ModTime(), isFolder: isFolder, isUnfit: !info.IsDir()}
+	if info.Mode().IsRegular() {
+		isBackup := strings.HasSuffix(name, ".backup") && backupfile.IsBackup(local)
+		file.size = info.Size()
+		file.isUnfit = isBackup || pack.IsCredential(local, info)
+	}
+	return file
 }
 
 func (dir localFolder) load(_ context.Context, paths []string) (fileset.Set, error) {
@@ -76,6 +94,9 @@ func (dir localFolder) load(_ context.Context, paths []string) (fileset.Set, err
 		}
 		for f := range set.All() {
 			files[f.Path] = f
+		}
+		if set.Len() > 0 && set.Get(name) == nil { // or the cluster would take each file for a path of its own
+			files[name] = &fileset.File{Path: name, Kind: fileset.Folder}
 		}
 	}
 	return fileset.Set{}.With(files), nil
@@ -131,14 +152,32 @@ func (f *Folder) list(ctx context.Context) (files []fileInfo, err error) {
 	}
 	for line := range strings.SplitSeq(out, "\x00") {
 		f.usesSudo = f.usesSudo || line == "sudo"
-		words := strings.SplitN(line, " ", 3)
-		if len(words) == 3 && !filekind.Is(words[2], filekind.Foreign) {
-			size, _ := strconv.ParseInt(words[0], 10, 64) // find has printed both numbers
-			changed, _ := time.ParseDuration(words[1] + "s")
-			files = append(files, fileInfo{name: words[2], size: size, changed: time.Unix(0, 0).Add(changed)})
+		if words := strings.SplitN(line, " ", 4); len(words) == 4 && len(words[0]) == 1 {
+			size, _ := strconv.ParseInt(words[1], 10, 64) // find has printed both numbers
+			changed, _ := time.ParseDuration(words[2] + "s")
+			files = append(files, fileInfo{
+				name: words[3], size: size, changed: time.Unix(0, 0).Add(changed),
+				isFolder: words[0] == "d", isUnfit: words[0] == "-",
+			})
 		}
 	}
 	return files, nil
+}
+
+// sums returns the SHA-256 of files, by their names. It lacks those that can't be read, or whose names sha256sum has
+// to escape.
+func (f *Folder) sums(ctx context.Context, names []string) (map[string]string, error) {
+	var input strings.Builder
+	for _, name := range names {
+		input.WriteString("./" + name + "\x00")
+	}
+	out, err := f.look(ctx, script("sums"), input.String())
+	sums := map[string]string{}
+	for line := range strings.SplitSeq(out, "\n") {
+		sum, name, _ := strings.Cut(line, "  ./")
+		sums[name] = sum
+	}
+	return sums, err
 }
 
 // oldBot finds the bot on the folder's host. mark is the input of scripts/rivals.sh.

@@ -35,11 +35,12 @@ func hintJournal(machines ...*machine) string {
 
 func (r *run) take(ctx context.Context, s step) error {
 	actions := map[action]func(context.Context, step) error{
-		getBinary: r.getBinary, startNode: r.install, install: r.install, create: r.create,
+		getBinary: r.getStatic, startNode: r.install, install: r.install, create: r.create,
 		dropNode: r.dropNode, join: r.join, leave: r.leave, retire: r.retire, restart: r.restart,
 		storeToken: r.storeToken, restore: r.restore, remember: r.remember,
 		bringData: r.bringData, deployCode: r.deploy, deployCommand: r.deployCommand,
 		saveBackup: r.saveBackup, verify: r.verify, carryOver: r.carryOver, setHome: r.setHome,
+		stayOffline: r.stayOffline, deployStopped: r.deployStopped, startBot: r.startBot, fetchFiles: r.fetchFiles,
 		stopBot: r.stopBot, export: r.export, turnOff: r.turnOff, uninstall: r.uninstall, forget: r.forget,
 	}
 	return actions[s.action](ctx, s)

@@ -84,7 +84,7 @@ func (r *run) deployer(m *machine) *api.Client {
 	return client
 }
 
-// bringData sends the bot's data and secrets before its first deploy.
+// bringData sends the bot's data and secrets before its first start, and only the secrets while the old bot runs.
 //
 // What the cluster has is replaced with this folder's only once, and only if the user has chosen this folder. It is
 // always replaced with the old server's, because the bot hasn't run in the cluster yet, and may have run on there since
@@ -100,7 +100,13 @@ func (r *run) bringData(ctx context.Context, s step) error {
 		return err
 	}
 	paths := fileset.Roots(r.bot.data, r.bot.secretFiles)
-	if r.From == nil && !r.secrets.FromPending {
+	replicated := slices.Clone(paths)
+	if r.found.worksInAdvance() {
+		paths = fileset.Roots(r.bot.secretFiles)
+		replicated = r.bot.pathsInAdvance()
+	}
+	dropsEarlier := r.secrets.FromPending && !r.found.isInstalledInAdvance()
+	if r.From == nil && !r.secrets.FromPending && r.found.mayBeOnline() {
 		paths = slices.DeleteFunc(paths, func(name string) bool {
 			kept := slices.ContainsFunc(have.Files, func(f api.File) bool { return fileset.Within(f.Path, name) })
 			if kept {
@@ -121,7 +127,7 @@ func (r *run) bringData(ctx context.Context, s step) error {
 	if err != nil {
 		return err
 	}
-	if r.secrets.FromPending {
+	if dropsEarlier {
 		paths = fileset.Roots(paths, have.Paths)
 	}
 	isLeftOver := func(f api.File) bool { return fileset.Covers(paths, f.Path) && set.Get(f.Path) == nil }
@@ -133,7 +139,7 @@ func (r *run) bringData(ctx context.Context, s step) error {
 	if err != nil {
 		return err
 	}
-	if r.secrets.FromPending {
+	if dropsEarlier {
 		if err := removeOtherPaths(ctx, r.client(s.via), have.Paths, set); err != nil {
 			return err
 		}
@@ -141,7 +147,7 @@ func (r *run) bringData(ctx context.Context, s step) error {
 			return err
 		}
 	}
-	return addPaths(ctx, r.client(s.via), fileset.Roots(r.bot.data, r.bot.secretFiles))
+	return addPaths(ctx, r.client(s.via), replicated)
 }
 
 // removeOtherPaths ends the replication of those paths in which a set has no file.
@@ -157,7 +163,7 @@ func removeOtherPaths(ctx context.Context, client *api.Client, paths []string, s
 
 // loadData reads the source, unless the bot has been started there again since the look.
 func (r *run) loadData(ctx context.Context, paths []string) (fileset.Set, error) {
-	if r.From != nil {
+	if r.From != nil && !r.found.worksInAdvance() {
 		old, err := r.From.oldBot(ctx, r.mark())
 		if err != nil {
 			return fileset.Set{}, err
@@ -213,12 +219,21 @@ func addPaths(ctx context.Context, client *api.Client, paths []string) error {
 }
 
 func (r *run) deploy(ctx context.Context, s step) error {
-	if r.secrets.FromPending { // the data is in
-		r.secrets.FromPending = false
-		if err := r.secrets.Save(); err != nil {
-			return err
-		}
+	if err := r.noteDataIsIn(); err != nil {
+		return err
 	}
+	return r.deployFirst(ctx, s)
+}
+
+func (r *run) noteDataIsIn() error {
+	if !r.secrets.FromPending {
+		return nil
+	}
+	r.secrets.FromPending = false
+	return r.secrets.Save()
+}
+
+func (r *run) deployFirst(ctx context.Context, s step) error {
 	if err := r.awaitHome(ctx, s.via); err != nil {
 		return err
 	}
@@ -238,7 +253,10 @@ func (r *run) deployWith(ctx context.Context, s step, build *string, flags ...st
 	for _, name := range r.Include {
 		flags = append(flags, "--include="+name)
 	}
-	err := r.Deploy(ctx, r.deployer(s.via), flags)
+	return r.withEnvFileNote(r.Deploy(ctx, r.deployer(s.via), flags))
+}
+
+func (r *run) withEnvFileNote(err error) error {
 	if note := r.bot.envFileNote(); err != nil && note != "" { // the bot may have crashed for lack of a variable
 		r.printf("note: %s\n", note)
 	}

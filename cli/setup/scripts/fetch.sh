@@ -27,4 +27,4 @@ for path; do
 	if [ -e "$path" ]; then
 		printf './%s\0' "$path"
 	fi
-done | tar -czhf - --hard-dereference --exclude='*-shm' --null -T -
+done | tar -chf - --use-compress-program='gzip -1' --hard-dereference --exclude='*-shm' --null -T -

@@ -36,6 +36,8 @@ type Secrets struct {
 	From string `json:"from,omitempty"`
 	// FromPending says that the data of From hasn't reached the cluster yet.
 	FromPending bool `json:"from_pending,omitempty"`
+	// InstalledInAdvance identifies the release that `botnode setup` has deployed while the old bot was running.
+	InstalledInAdvance string `json:"installed_in_advance,omitempty"`
 	// NotBots are the values of `botnode setup --not-bot`.
 	NotBots []string `json:"not_bots,omitempty"`
 	// BotName is the bot's name at Discord, as of the last `botnode setup`.

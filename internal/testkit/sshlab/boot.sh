@@ -88,4 +88,7 @@ if [ -n "$memory" ]; then
 	kib=$(($(cat "$memory/memory.limit_in_bytes") / 1024))
 	sed -E "s/^(Mem[A-Za-z]+: +)[0-9]+/\\1$kib/" /proc/meminfo >/run/meminfo
 	mount --bind -o ro /run/meminfo /proc/meminfo
+	# A unit's sandbox may have a /proc of its own.
+	mkdir /run/systemd/system/service.d
+	printf '[Service]\nBindReadOnlyPaths=/run/meminfo:/proc/meminfo\n' >/run/systemd/system/service.d/meminfo.conf
 fi

@@ -165,6 +165,8 @@ func TestAServerIsCapped(t *testing.T) {
 	if want := "yes\nyes\nno\nno\n"; got != want {
 		t.Errorf("the commands succeed so: %q, want %q", got, want)
 	}
+	on(t, a, "systemd-run --unit=look --service-type=oneshot -p ProtectProc=invisible "+
+		"grep 'MemTotal: *131072 kB' /proc/meminfo")
 	if kills, err := a.MemoryKills(); kills != 1 {
 		t.Errorf("%d kills, %v", kills, err)
 	}
