@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/internal/diagnostics/redact"
+	"github.com/botnode/botnode/internal/input/configfile"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -70,16 +71,23 @@ func (e *Environment) inherited(key string) (out []string) {
 			continue
 		}
 		holds := func(secret string) bool { return len(secret) >= redact.Shortest && strings.Contains(value, secret) }
-		i := slices.IndexFunc(tokens, holds)
-		isToken := i >= 0 && strings.TrimPrefix(strings.TrimSpace(value), "Bot ") == tokens[i]
+		bare := strings.TrimPrefix(strings.TrimSpace(value), "Bot ")
+		isKnownToken := len(bare) >= redact.Shortest && slices.Contains(tokens, bare)
 		switch {
-		case isToken:
-			out = append(out, name+"="+strings.Replace(value, tokens[i], key, 1))
+		case isKnownToken, isTokenOfSameBot(bare, key):
+			out = append(out, name+"="+strings.Replace(value, bare, key, 1))
 		case !slices.ContainsFunc(secrets, holds):
 			out = append(out, pair)
 		}
 	}
 	return out
+}
+
+// isTokenOfSameBot reports whether a text is a Discord token of the bot that a key is for. Both begin with the bot's
+// id. The supervisor doesn't know a token that the cluster stores, nor one that has been reset since.
+func isTokenOfSameBot(text, key string) bool {
+	id, _, _ := strings.Cut(text, ".")
+	return configfile.IsToken(text) && strings.HasPrefix(key, id+".")
 }
 
 // isWithheld reports whether the program doesn't inherit a variable, whatever its value.

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/botnode/botnode/trust"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -49,6 +50,16 @@ func TestEnvironment(t *testing.T) {
 	}
 	if !maps.Equal(got, want) {
 		t.Errorf("got  %v\nwant %v", got, want)
+	}
+}
+
+func TestKeyReplacesAnyTokenOfItsBot(t *testing.T) {
+	key, _ := trust.NewClientKey(1234567890123456789)
+	rest := ".abcdef." + strings.Repeat("x", 30)
+	own, other := "MTIzNDU2Nzg5MDEyMzQ1Njc4OQ"+rest, "MjIzNDU2Nzg5MDEyMzQ1Njc4OQ"+rest
+	e := Environment{Variables: []string{"A=" + own, "B=Bot " + own, "C=" + other}}
+	if got := strings.Join(e.inherited(key), ","); got != "A="+key+",B=Bot "+key+",C="+other {
+		t.Error(got)
 	}
 }
 

@@ -67,6 +67,7 @@ func TestProcessesExplainAnEndWithoutContact(t *testing.T) {
 	}{
 		"after contact":     {true, "exit status 1", causeFault, "exit status 1"},
 		"before contact":    {false, "exit status 1", causeFault, "exit status 1 (before the program connected"},
+		"another library":   {false, "close 4004", causeFault, "close 4004 (the program must use BOTNODE_WORKER_URL"},
 		"a refused token":   {false, "TokenInvalid", causeFault, "TokenInvalid (botnode's add-on didn't load"},
 		"a lost supervisor": {false, "lost", causeOutside, "lost"},
 	} {

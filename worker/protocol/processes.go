@@ -79,13 +79,19 @@ func (p *processes) noteExit(e exit, cause stopCause) {
 }
 
 // failedLogin matches the last output of a program that has sent its key to Discord itself, instead of to the node.
-var failedLogin = regexp.MustCompile(`(?i)(invalid|improper) token|TokenInvalid|\b(401|4004)\b|discord\.com`)
+var failedLogin = regexp.MustCompile(`(?i)(invalid|improper) token|TokenInvalid|\b401\b|discord\.com`)
+
+// failedOwnLogin is like failedLogin, for a library without an add-on. It matches how Go reports the gateway's refusal
+// of a token, and the node's refusal of one that isn't the program's key.
+var failedOwnLogin = regexp.MustCompile(`close 4004|\bclient_key\b`)
 
 // explainNoContact returns what to add to the exit's description if the program never connected to the node.
 func explainNoContact(description string) string {
+	if failedOwnLogin.MatchString(description) {
+		return " (the program must use " + link.EnvURL + " and " + link.EnvToken + ")"
+	}
 	if failedLogin.MatchString(description) {
-		return " (botnode's add-on didn't load: keep NODE_OPTIONS and PYTHONPATH, and don't bundle discord.js; " +
-			"another library has to connect to " + link.EnvURL + ", with the token in " + link.EnvToken + ")"
+		return " (botnode's add-on didn't load: keep NODE_OPTIONS and PYTHONPATH, and don't bundle discord.js)"
 	}
 	return " (before the program connected to the node)"
 }
