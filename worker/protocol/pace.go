@@ -76,7 +76,22 @@ func (p *pace) startClock(start unixTime, at Moment) {
 	}
 }
 
-func (d *delivery) advanceClock() { d.pace.clock.advance(d.host.at, d.addons.reportEvents()) }
+func (d *delivery) advanceClock() { d.pace.clock.advance(d.host.at, d.needsRealSpeed) }
+
+// needsRealSpeed reports whether a faster replay would make commands overlap that otherwise don't. Without an add-on,
+// the only work that the node knows of is that on an interaction whose user still waits.
+func (d *delivery) needsRealSpeed() bool {
+	if d.addons.reportEvents() {
+		return len(d.pace.clock.working) <= fewWorking
+	}
+	working := 0
+	for _, in := range d.copy.interactions.awaited.all {
+		if in.userWaits(d.host.at) && d.now()-in.run.beganAt < longestWork {
+			working++
+		}
+	}
+	return working > 0 && working <= fewWorking
+}
 
 // beginPaced records that an event begins.
 func (d *delivery) beginPaced(e *Event) {

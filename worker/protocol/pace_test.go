@@ -338,3 +338,20 @@ func TestPaceLastsIfAReplayBeginsWithAReaction(t *testing.T) {
 		t.Errorf("the events begin at %v", r.beginnings())
 	}
 }
+
+func TestBacklogWithoutAnAddonIsPacedByItsAnswers(t *testing.T) {
+	r := newOutage(link.Settings{Pace: true})
+	for i := range 3 {
+		fields := fmt.Sprintf(`"application_id":"7","type":2,"token":"t%d","data":{"name":"x"},`, i)
+		r.commitWith(discord.EventInteractionCreate, r.now, fields)
+		r.run(600 * ms)
+	}
+	p := r.loginWithoutAddon()
+	p.pass(300 * ms)
+	r.interactionsOf("default").byToken["t0"].NoteWebhookWrite()
+	p.pass(time.Second)
+	// After the first answer, the rest of its gap passes three times as fast. The second command gets no answer.
+	if got := r.beginnings(); !slices.Equal(got, []Time{0, 400 * ms, 1000 * ms}) {
+		t.Errorf("they have begun at %v", got)
+	}
+}

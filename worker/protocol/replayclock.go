@@ -73,9 +73,9 @@ func newClockAtPresent() *replayClock { return &replayClock{speed: 1, hasReached
 // behind than that.
 func (k *replayClock) firstLag() time.Duration { return k.began - k.start }
 
-// advance moves the clock on to a moment, and sets its speed from then on. reportsIdle means that the program reports
-// when an event has no work left.
-func (k *replayClock) advance(at Moment, reportsIdle bool) {
+// advance moves the clock on to a moment, and sets its speed from then on. needsRealSpeed is asked when working
+// is up to date.
+func (k *replayClock) advance(at Moment, needsRealSpeed func() bool) {
 	moved := k.reading + (at.Now-k.readAt)*time.Duration(k.speed)
 	if k.speed == 1 {
 		stood := max(min(k.limitedUntil, at.Now)-k.readAt, 0)
@@ -92,7 +92,7 @@ func (k *replayClock) advance(at Moment, reportsIdle bool) {
 	for elapsed := at.Now - k.began; elapsed >= period && k.speed < highestSpeed; elapsed -= period {
 		k.speed *= speedUp
 	}
-	if !reportsIdle || len(k.working) > fewWorking {
+	if !needsRealSpeed() {
 		k.speed = max(k.speed, speedUp)
 	}
 }
