@@ -31,11 +31,15 @@ func TestCompiledWorker(t *testing.T) {
 	n.Home = t.TempDir()
 	c.Launch(n)
 	c.WaitServing("joe")
-	c.WaitReady()
-	for _, rights := range []string{"admin", "admin,deploy"} {
-		c.Admin = strings.TrimSpace(c.OK("joe", "admin-token", "create", strings.ReplaceAll(rights, ",", "-"), "--rights", rights))
+	c.OK("joe", "wait", "--for", "leader")
+	create := func(right string) string {
+		return strings.TrimSpace(c.OK("joe", "admin-token", "create", right, "--rights", right))
 	}
+	admin := create("admin")
+	c.Admin = admin
+	c.Admin = create("deploy")
 	c.OK("joe", "deploy", dir)
+	c.Admin = admin
 
 	var sent []sim.ID
 	restarted := make(chan int, 1)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/workerfiles/compiled"
 	"github.com/botnode/botnode/internal/workerfiles/filekind"
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
@@ -56,7 +57,7 @@ func (x *install) checkProgram() error {
 		return nil
 	}
 	if err := target.Check(runtime.GOOS, runtime.GOARCH); err != nil {
-		return err
+		return fmt.Errorf("%w; %s", err, errs.Hint(err)) // only the text reaches the operator
 	}
 	if filepath.IsAbs(target.Loader) && !exists(target.Loader) {
 		return fmt.Errorf("the bot's program needs the C library of %q, which the server lacks; "+

@@ -11,6 +11,8 @@ import (
 	"io"
 	"os"
 	"strings"
+
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // Target is what a program needs of a machine.
@@ -78,9 +80,11 @@ func (t Target) Check(system, processor string) error {
 	if !systemDiffers && !processorDiffers {
 		return nil
 	}
-	return fmt.Errorf("the bot's program is compiled for %s, and the server is %s; compile it for the server, "+
-		"in Go with `CGO_ENABLED=0 GOOS=%s GOARCH=%s go build`",
-		describe(t.System, t.Processor), describe(system, processor), system, cmp.Or(processor, "amd64"))
+	return errs.WithHint(
+		fmt.Errorf("the bot's program is compiled for %s, and the server is %s",
+			describe(t.System, t.Processor), describe(system, processor)),
+		fmt.Sprintf("compile it for the server, in Go with `CGO_ENABLED=0 GOOS=%s GOARCH=%s go build`",
+			system, cmp.Or(processor, "amd64")))
 }
 
 func describe(system, processor string) string {
