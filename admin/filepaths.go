@@ -46,8 +46,8 @@ func (q *request) awaitWorkerNode() {
 	})
 }
 
-// changePaths serves add and remove. change returns the new list of paths, given those in the request.
-func (r fileRoutes) changePaths(change func(*fsm.Bot, []string) ([]string, error)) func(*request) error {
+// changePaths serves add and remove. change sets the command's new lists, given the paths in the request.
+func (r fileRoutes) changePaths(change func(*fsm.Bot, *fsm.ChangePaths, []string) error) func(*request) error {
 	return func(q *request) error {
 		paths, err := q.bodyPaths()
 		if err != nil {
@@ -58,11 +58,14 @@ func (r fileRoutes) changePaths(change func(*fsm.Bot, []string) ([]string, error
 		}
 		q.awaitWorkerNode()
 		var cmd fsm.ChangePaths
-		cmd.Bot, err = q.viewCommitted(func(b *fsm.Bot) (err error) {
+		cmd.Bot, err = q.viewCommitted(func(b *fsm.Bot) error {
 			cmd.Old = b.Files.Wanted
-			cmd.New, err = change(b, paths)
-			return err
+			cmd.OldLeftOut = b.Files.LeftOut.Wanted
+			return change(b, &cmd, paths)
 		})
+		if err == nil {
+			err = q.needsLeftOut(&cmd)
+		}
 		if err != nil {
 			return err
 		}
@@ -70,7 +73,8 @@ func (r fileRoutes) changePaths(change func(*fsm.Bot, []string) ([]string, error
 		defer cancel()
 		if _, err = q.state.Command(ctx, &cmd); err == nil {
 			r.log.Info("worker's replicated paths changed by an operator",
-				zap.Strings("from", cmd.Old), zap.Strings("to", cmd.New), zap.String("by", q.sender()))
+				zap.Strings("from", cmd.Old), zap.Strings("to", cmd.New), zap.Strings("left_out", cmd.NewLeftOut),
+				zap.String("by", q.sender()))
 		}
 		return q.done(err)
 	}
@@ -100,30 +104,66 @@ func (q *request) needsClusterPaths() error {
 	return nil
 }
 
-func addPaths(b *fsm.Bot, paths []string) ([]string, error) {
-	if i := slices.IndexFunc(paths, fileset.HasWildcard); i >= 0 {
-		return nil, fmt.Errorf("%w: %w", errs.ErrBadRequest, fileset.PatternError("botnode files add", paths[i]))
-	}
-	return fileset.Roots(b.Files.Wanted, paths), checkNewPaths(b, paths)
+// needsLeftOut refuses a change that nodes of an older version couldn't read.
+func (q *request) needsLeftOut(cmd *fsm.ChangePaths) (err error) {
+	q.state.View(func(s *fsm.State) {
+		if len(cmd.NewLeftOut) > 0 && s.Rules < fsm.RulesLeftOut {
+			err = errs.WithHint(
+				fmt.Errorf("%w: leaving out a part of a replicated folder needs rules version %d",
+					errs.ErrRefused, fsm.RulesLeftOut),
+				"upgrade all nodes; if you used --hold-rules, run `botnode upgrade finalize`")
+		}
+	})
+	return err
 }
 
-func removePaths(b *fsm.Bot, paths []string) ([]string, error) {
-	wanted := b.Files.Wanted
-	for _, path := range paths {
-		if !fileset.Covers(wanted, path) {
-			return nil, errs.WithHint(fmt.Errorf("%w: the replicated path %q", errs.ErrNotFound, path),
-				"`botnode files list` shows the paths in its last line")
+// addPaths takes a left-out path back only if it is named itself, so that adding a folder again changes nothing.
+func addPaths(b *fsm.Bot, cmd *fsm.ChangePaths, paths []string) error {
+	if i := slices.IndexFunc(paths, fileset.HasWildcard); i >= 0 {
+		return fmt.Errorf("%w: %w", errs.ErrBadRequest, fileset.PatternError("botnode files add", paths[i]))
+	}
+	for _, leftOut := range cmd.OldLeftOut {
+		if slices.Contains(paths, leftOut) {
+			continue
+		}
+		if len(fileset.Uncovered([]string{leftOut}, paths)) < len(paths) {
+			return errs.WithHint(fmt.Errorf("%w: all of %q is left out", errs.ErrRefused, leftOut),
+				"add that path as a whole, and then remove those parts of it that shouldn't be replicated")
+		}
+		cmd.NewLeftOut = append(cmd.NewLeftOut, leftOut)
+	}
+	cmd.New = fileset.Roots(cmd.Old, paths)
+	return checkNewPaths(b, paths)
+}
+
+// removePaths leaves out those of the paths that are inside a folder which stays replicated.
+func removePaths(_ *fsm.Bot, cmd *fsm.ChangePaths, paths []string) error {
+	if unknown := fileset.Uncovered(cmd.Old, paths); len(unknown) > 0 {
+		return errs.WithHint(fmt.Errorf("%w: the replicated path %q", errs.ErrNotFound, unknown[0]),
+			"`botnode files list` shows the paths in its last line")
+	}
+	cmd.New = fileset.Uncovered(paths, cmd.Old)
+	for _, path := range fileset.Roots(cmd.OldLeftOut, paths) {
+		isJournal := slices.ContainsFunc(fileset.Journals(""), func(end string) bool {
+			return strings.HasSuffix(path, end)
+		})
+		switch {
+		case !fileset.Covers(cmd.New, path):
+		case isJournal:
+			return errs.WithHint(fmt.Errorf("%w: %q is a part of its database", errs.ErrRefused, path),
+				"to empty a WAL, have the bot or `botnode exec` run `PRAGMA wal_checkpoint(TRUNCATE)`")
+		case fileset.HasWildcard(path):
+			return fmt.Errorf("%w: %q is a pattern: name each file, or keep them in a folder of their own",
+				errs.ErrBadRequest, path)
+		default:
+			cmd.NewLeftOut = append(cmd.NewLeftOut, path)
 		}
 	}
-	rest := fileset.Uncovered(paths, wanted)
-	for _, path := range paths {
-		if i := slices.IndexFunc(rest, func(root string) bool { return fileset.Covers([]string{root}, path) }); i >= 0 {
-			return nil, errs.WithHint(
-				fmt.Errorf("%w: %q is replicated as a part of %q", errs.ErrRefused, path, rest[i]),
-				"remove that path as a whole, and then add those parts of it that should be replicated")
-		}
+	if len(cmd.NewLeftOut) > maxReplicatedPaths {
+		return fmt.Errorf("%w: at most %d paths can be left out; name a folder in place of its files",
+			errs.ErrRefused, maxReplicatedPaths)
 	}
-	return rest, nil
+	return nil
 }
 
 // checkNewPaths refuses paths if their replication would take something away from the cluster: a machine that can run

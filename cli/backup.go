@@ -35,6 +35,7 @@ func (a backupCommands) command() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		a.warnOfStaleFiles(h)
 		a.noteDownload(ctx, c, h)
 		if *asJSON {
 			return a.printJSON(backupFile{Header: h, Format: backupfile.Format, SizeBytes: n})
@@ -49,6 +50,13 @@ func (a backupCommands) command() *cobra.Command {
 		aliases = nil
 	}
 	return group(name, "Save, list and restore backups", aliases, save, a.list(), a.get(), a.inspect(), a.restore())
+}
+
+func (p *printer) warnOfStaleFiles(h backupfile.Header) {
+	if h.StaleFiles {
+		p.warnf("the bot's files in this backup are OUTDATED, because their replication had stopped; " +
+			"`botnode status` has the cause and the cure while that lasts\n")
+	}
 }
 
 // saveBackup downloads a backup to path. The file appears there only when it is complete and verified.

@@ -51,6 +51,9 @@ func (p *printer) printBackups(list []backupEntry) {
 		if b.SavedFiles != nil {
 			occasion = savedFilesText(b.SavedFiles)
 		}
+		if b.StaleFiles {
+			occasion += ", WITH OUTDATED FILES"
+		}
 		t.add(b.Name, b.Time.Local().Format(time.DateTime), ageText(b.Time), bytesText(uint64(b.SizeBytes)),
 			occasion, strings.Join(b.Places, ", "))
 	}
@@ -110,6 +113,7 @@ func (a backupCommands) get() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		a.warnOfStaleFiles(f.Header)
 		a.noteDownload(ctx, client, f.Header)
 		a.printf("%s: %s, index %d\n", visible(path), bytesText(uint64(f.size)), f.Index)
 		return nil

@@ -29,13 +29,14 @@ const (
 
 // backupEntry is one row of `botnode backup list`.
 type backupEntry struct {
-	Name      string    `json:"name"`           // short enough to type
-	File      string    `json:"file,omitempty"` // the file name, which commands accept too
-	Time      time.Time `json:"time"`
-	SizeBytes int64     `json:"size_bytes"`
-	Index     uint64    `json:"index,omitempty"`
-	Occasion  string    `json:"occasion"` // see api.OccasionScheduled; "" if it isn't known
-	Places    []string  `json:"places"`
+	Name       string    `json:"name"`           // short enough to type
+	File       string    `json:"file,omitempty"` // the file name, which commands accept too
+	Time       time.Time `json:"time"`
+	SizeBytes  int64     `json:"size_bytes"`
+	Index      uint64    `json:"index,omitempty"`
+	Occasion   string    `json:"occasion"` // see api.OccasionScheduled; "" if it isn't known
+	Places     []string  `json:"places"`
+	StaleFiles bool      `json:"stale_files,omitempty"` // see api.Backup
 	// SavedFiles is set if the entry is no backup, but has only files of the worker.
 	SavedFiles *api.SavedFiles `json:"saved_files,omitempty"`
 }
@@ -82,7 +83,7 @@ func (s *backupSources) list(ctx context.Context) backupListing {
 	for _, b := range all.Backups {
 		out.Backups = append(out.Backups, backupEntry{
 			Name: backupfile.ShortName(b.Name), File: b.Name, Time: time.UnixMilli(b.CreatedMS).UTC(),
-			SizeBytes: b.SizeBytes, Index: b.Index, Occasion: b.Occasion, Places: b.Places,
+			SizeBytes: b.SizeBytes, Index: b.Index, Occasion: b.Occasion, Places: b.Places, StaleFiles: b.StaleFiles,
 		})
 	}
 	// The indexes of two clusters can't be compared.

@@ -72,9 +72,10 @@ func (a fileCommands) remove() *cobra.Command {
 	c := &cobra.Command{
 		Use: "remove PATH...", Short: "Stop replicating files or folders, and restart the worker",
 		Long: "Stop replicating each PATH, and drop the cluster's copy of its files. The nodes' disks keep theirs. " +
-			"A node that has PATH in --files adds it again at its next start. " +
+			"A PATH inside a replicated folder is left out of it, until `botnode files add` names it. " +
+			"A node that has any other PATH in --files adds it again at its next start. " +
 			"Exits with 5 if the worker doesn't get ready again. Needs the admin right.",
-		Example: "  botnode files remove downloads",
+		Example: "  botnode files remove downloads data/bot.log",
 	}
 	yes := c.Flags().Bool("yes", false, "skip the confirmation prompt")
 	confirm := func(n *anyNode, paths []string) error {
@@ -89,11 +90,17 @@ func (a fileCommands) remove() *cobra.Command {
 	return a.changePaths(c, pathChange{confirm: confirm, send: api.FileClient.Remove, report: a.reportRemoved})
 }
 
-func (a fileCommands) reportRemoved(n *anyNode, paths []string, before, _ *api.FileList) error {
+func (a fileCommands) reportRemoved(n *anyNode, paths []string, before, now *api.FileList) error {
 	n.printf("no longer replicated: %s\n", visible(strings.Join(paths, ", ")))
+	for _, path := range fileset.Uncovered(before.LeftOut, now.LeftOut) {
+		if count, _ := amountWithin(before.Files, path); count == 0 && before.Unreplicated == "" {
+			a.warnf("%s is left out, but had no file; `botnode files add` takes a mistyped path back\n", visible(path))
+		}
+	}
+	a.warnOfNewer(now)
 	for _, node := range slices.Sorted(maps.Keys(before.Flags)) {
 		for _, path := range before.Flags[node] {
-			if fileset.Covers(paths, path) {
+			if fileset.Covers(paths, path) && !fileset.Covers(now.Paths, path) {
 				a.warnf("take --files %s out of the flags of node %s, or its next start adds the path again\n",
 					visible(path), visible(node))
 			}
@@ -127,7 +134,9 @@ func (a fileCommands) changePaths(c *cobra.Command, change pathChange) *cobra.Co
 		if err != nil || !*asJSON {
 			return err
 		}
-		return a.printJSON(map[string]any{"paths": now.Paths, "new_paths": now.NewPaths, "worker": now.Worker})
+		return a.printJSON(map[string]any{
+			"paths": now.Paths, "left_out": now.LeftOut, "new_paths": now.NewPaths, "worker": now.Worker,
+		})
 	})
 }
 
@@ -146,7 +155,7 @@ func cleanPaths(args []string) (paths []string, err error) {
 }
 
 func (c pathChange) run(ctx context.Context, n *anyNode, paths []string) (now api.FileList, err error) {
-	before, err := awaitFiles(ctx, n, func(*api.FileList) bool { return true })
+	before, err := listFiles(ctx, n)
 	if err == nil && c.confirm != nil {
 		err = c.confirm(n, paths)
 	}
@@ -157,10 +166,7 @@ func (c pathChange) run(ctx context.Context, n *anyNode, paths []string) (now ap
 		return now, err
 	}
 	if err = awaitPaths(ctx, n, &before); err == nil {
-		err = n.ask(ctx, func(ctx context.Context, c *api.Client) (err error) {
-			now, err = c.Files().List(ctx)
-			return err
-		})
+		now, err = listFiles(ctx, n)
 	}
 	if err != nil && ctx.Err() != nil {
 		err = fmt.Errorf("stopped waiting (%w); the cluster goes on with the change", ctx.Err())
@@ -170,6 +176,14 @@ func (c pathChange) run(ctx context.Context, n *anyNode, paths []string) (now ap
 		return now, err
 	}
 	return now, c.report(n, paths, &before, &now)
+}
+
+func listFiles(ctx context.Context, n *anyNode) (list api.FileList, err error) {
+	err = n.ask(ctx, func(ctx context.Context, c *api.Client) (err error) {
+		list, err = c.Files().List(ctx)
+		return err
+	})
+	return list, err
 }
 
 // awaitPaths waits until a worker that was running before a change of the paths runs with the new ones.
@@ -182,7 +196,8 @@ func awaitPaths(ctx context.Context, n *anyNode, before *api.FileList) error {
 		slow.printf("waiting for the worker to stop\n")
 		return !l.PathsWait
 	})
-	if err == nil && !slices.Equal(now.Paths, before.Paths) {
+	hasChanged := !slices.Equal(now.Paths, before.Paths) || !slices.Equal(now.LeftOut, before.LeftOut)
+	if err == nil && hasChanged {
 		_, err = awaitWorker(ctx, n, now.Worker.Crashes)
 	}
 	return err

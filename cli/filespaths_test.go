@@ -62,8 +62,14 @@ func TestFilesAddAndRemove(t *testing.T) {
 
 		b.run("files remove data", 2, "--yes")
 		b.run("files remove other --yes", 1, "not found")
-		b.run("files remove saves/a --yes", 1, `as a part of "saves"`)
-		b.during(b.restartsWith(2), "files remove data saves --yes", 0, "take --files data out of the flags of node joe")
+		b.run("files remove a.db-wal --yes", 1, "a part of its database")
+		b.run("files remove saves/*.log --yes", 2, "is a pattern")
+		b.during(b.restartsWith(2), "files remove saves/a saves/typo --yes", 0, "saves/typo is left out, but")
+		b.run("files add saves", 0)
+		b.run("files list", 0, "2 files.*left out: saves/a, saves/typo")
+		b.run("files add saves/typo/x", 1, `all of "saves/typo" is left out`)
+		b.during(b.restartsWith(3, "saves/a"), "files add saves/a", 0, `saves/a is replicated \(1 file`)
+		b.during(b.restartsWith(4), "files remove data saves --yes", 0, "take --files data out of the flags of node joe")
 		b.run("files list", 0, "2 files, 12 B; paths: a.db, early.json, typo.json")
 	})
 }

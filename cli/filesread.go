@@ -81,10 +81,18 @@ func (a fileCommands) list() *cobra.Command {
 		if len(list.Files) > 0 {
 			a.printf("%s\n", t)
 		}
-		paths := orDash(strings.Join(list.Paths, ", "))
+		paths := orDash(strings.Join(list.Paths, ", ")) + leftOutText(list.LeftOut)
 		a.printf("%s; paths: %s\n", amountText(list.Count, list.SizeBytes), visible(paths))
 		a.warnOfNewer(&list)
 	})
+}
+
+// leftOutText returns what follows a list of replicated paths.
+func leftOutText(leftOut []string) string {
+	if len(leftOut) == 0 {
+		return ""
+	}
+	return "; left out: " + strings.Join(leftOut, ", ")
 }
 
 func amountText(files int, size int64) string {

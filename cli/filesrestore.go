@@ -122,6 +122,10 @@ func (r *filesRestore) plan(ctx context.Context, args []string, keyFile string) 
 			return errs.WithHint(usagef("%s is a journal, which fits only its own version of the database", path),
 				"name the database, whose journals are restored with it")
 		}
+		if fileset.Covers(r.now.LeftOut, path) {
+			return errs.WithHint(fmt.Errorf("%w: %s is left out of the replicated files", errs.ErrRefused, path),
+				"`botnode files get PATH --backup NAME` copies an earlier version to this computer")
+		}
 		wanted = []string{path}
 	}
 	sources := r.backupSources(&r.node.client, keyFile)
@@ -178,7 +182,7 @@ func (r *filesRestore) choose(wanted []string) {
 			files[f.Path] = f
 		}
 	}
-	r.put = fileset.Set{}.With(files)
+	r.put = fsm.WithoutLeftOut(fileset.Set{}.With(files), r.now.LeftOut)
 }
 
 // compare lists the files that the restore changes.

@@ -131,7 +131,7 @@ func workerFacts(s style, w *api.Worker) (lines []painted) {
 	}
 	text := fmt.Sprintf("files: %s in %s, replicated", bytesText(uint64(f.Bytes)), plural.Of(f.Count, "file"))
 	if len(f.Paths) > 0 {
-		text += " (" + strings.Join(f.Paths, ", ") + ")"
+		text += " (" + strings.Join(f.Paths, ", ") + leftOutText(f.LeftOut) + ")"
 	}
 	if len(f.NewPaths) > 0 {
 		text += "; not yet: " + strings.Join(f.NewPaths, ", ")

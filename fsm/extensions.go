@@ -52,6 +52,8 @@ const (
 
 	extensionHomes      uint64 = 40
 	extensionLeadership uint64 = 41
+
+	extensionLeftOut uint64 = 46
 )
 
 // extensions lists the state's extensions by number.
@@ -97,6 +99,7 @@ func (s *State) extensions() []extension {
 		{extensionResumeFacts, s.anyResumeFacts(), s.encodeResumeFacts, s.decodeResumeFacts},
 		{extensionHomes, s.anyHome(), s.encodeHomes, s.decodeHomes},
 		{extensionLeadership, s.Leadership != Leadership{}, s.Leadership.encode, s.Leadership.decode},
+		{extensionLeftOut, s.anyLeftOut(), s.encodeLeftOut, s.decodeLeftOut},
 	}
 }
 

@@ -14,6 +14,8 @@ type Files struct {
 	Wanted, InForce []string
 	// Paths are the paths for which Set is complete: those of the last cut.
 	Paths []string
+	// LeftOut has the exceptions to these three lists.
+	LeftOut LeftOut
 	// Restored means that the files are from a backup, and that no node has written them to its disk yet.
 	Restored bool
 	// Rev rises with each change of Set, Paths, Claim and Unreplicated.
@@ -211,6 +213,8 @@ func (c *ResetFiles) apply(s *State) Result {
 			f.Restored = f.Restored && f.Put.Len() > 0
 			f.Set = fileset.Set{}
 			f.Paths = nil
+			f.LeftOut.OfSet = nil
+			f.leaveOut(f.LeftOut.Wanted)
 			f.Saved = nil
 			f.PutRev++ // tells the nodes that the next files don't descend from theirs
 		case f.awaitsFirstCut(), awaitsNewPath:

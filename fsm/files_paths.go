@@ -17,10 +17,12 @@ import (
 func (f *Files) hasClusterPaths() bool { return len(f.Wanted) > 0 || len(f.InForce) > 0 }
 
 // PathsWait reports whether a change of the paths has yet to come into force.
-func (f *Files) PathsWait() bool { return !slices.Equal(f.Wanted, f.InForce) }
+func (f *Files) PathsWait() bool {
+	return !slices.Equal(f.Wanted, f.InForce) || !slices.Equal(f.LeftOut.Wanted, f.LeftOut.InForce)
+}
 
 // NewPaths returns the wanted paths whose files the cluster has yet to get.
-func (f *Files) NewPaths() []string { return fileset.Uncovered(f.Paths, f.Wanted) }
+func (f *Files) NewPaths() []string { return f.lacking(f.Wanted, f.LeftOut.Wanted) }
 
 // ReplicatedPaths returns the paths that a node's own worker replicates if it starts now. flagged are the paths of that
 // node's --files.
@@ -88,7 +90,7 @@ func (f *Files) clusterPathsObstacle(n *WorkerNode) (ObstacleKind, string) {
 	if f.Restored && !n.AcceptsDeploys && len(unnamed) > 0 {
 		return LacksPath, "it needs --files " + unnamed[0] + " or --accept-deploys to write the files of a backup"
 	}
-	newPaths := fileset.Uncovered(f.Paths, f.InForce)
+	newPaths := f.lacking(f.InForce, f.LeftOut.InForce)
 	switch {
 	case n.Node.ID == f.Node:
 		return NoObstacle, ""
@@ -111,6 +113,7 @@ func (w *Worker) wantOnly(paths []string) {
 		f.PutRev++ // tells the nodes that later files of a removed path don't descend from theirs
 	}
 	f.Wanted = fileset.Roots(paths)
+	f.leaveOut(f.LeftOut.Wanted)
 	for id, n := range w.workerNodes {
 		n.Paths = coveredBy(paths, n.Paths)
 		w.workerNodes[id] = n
@@ -192,21 +195,24 @@ func (x reconciler) settlePaths() (waits bool) {
 		return true
 	}
 	removed := fileset.Uncovered(f.Wanted, f.InForce)
+	leftOutChanges := !slices.Equal(f.LeftOut.Wanted, f.LeftOut.InForce)
 	f.InForce = f.Wanted
-	if len(removed) > 0 {
+	f.LeftOut.InForce = f.LeftOut.Wanted
+	if len(removed) > 0 || leftOutChanges {
 		x.b.dropUnwantedFiles()
 	}
 	return false
 }
 
-// dropUnwantedFiles drops the cluster's copy of the files that are outside of the wanted paths.
+// dropUnwantedFiles drops the cluster's copy of the files that are outside of the wanted paths, or left out.
 func (w *Worker) dropUnwantedFiles() {
 	f := &w.Files
 	dropped := fileset.Changes{}
 	for _, path := range fileset.Uncovered(f.Wanted, f.Set.Paths()) {
 		dropped[path] = nil
 	}
-	f.Set = f.Set.With(dropped)
+	f.Set = WithoutLeftOut(f.Set.With(dropped), f.LeftOut.Wanted)
+	f.LeftOut.OfSet = coveredBy(f.Wanted, fileset.Roots(f.LeftOut.OfSet, f.LeftOut.Wanted))
 	f.Paths = coveredBy(f.Wanted, f.Paths)
 	if len(f.Wanted) == 0 {
 		f.Unreplicated = ""

@@ -8,11 +8,15 @@ import (
 
 // ChangePaths replaces the list of a worker's replicated paths. The worker is restarted for that.
 //
-// Guard: Files.Wanted equals Old. A repeat, which finds New there, is answered with OK.
+// Guard: the wanted lists equal the old ones. A repeat, which finds the new ones there, is answered with OK.
 type ChangePaths struct {
 	Bot      string
 	Old, New []string
+	// These are for LeftOut.Wanted. They are empty under rules before RulesLeftOut.
+	OldLeftOut, NewLeftOut []string
 }
+
+func (c *ChangePaths) hasLeftOut() bool { return len(c.OldLeftOut)+len(c.NewLeftOut) > 0 }
 
 // Kind implements Command.
 func (*ChangePaths) Kind() Kind { return KindChangePaths }
@@ -21,31 +25,46 @@ func (c *ChangePaths) encode(w *writer) {
 	w.string(c.Bot)
 	w.strings(c.Old)
 	w.strings(c.New)
+	if c.hasLeftOut() {
+		w.strings(c.OldLeftOut)
+		w.strings(c.NewLeftOut)
+	}
 }
 
 func (c *ChangePaths) decode(r *reader) {
 	c.Bot = r.string()
 	c.Old = r.strings()
 	c.New = r.strings()
+	if len(r.b) == 0 {
+		return
+	}
+	c.OldLeftOut = r.strings()
+	c.NewLeftOut = r.strings()
+	if !c.hasLeftOut() {
+		r.fail("a change of paths ends with empty lists")
+	}
 }
 
 func (c *ChangePaths) apply(s *State) Result {
 	return s.changeWorker(c.Bot, func(b *Bot) Result {
 		f := &b.Files
-		for _, path := range c.New {
+		for _, path := range slices.Concat(c.New, c.NewLeftOut) {
 			if err := fileset.CheckPath(path); err != nil {
 				return refused(err.Error())
 			}
 		}
 		switch {
-		case slices.Equal(f.Wanted, c.New):
+		case c.hasLeftOut() && !s.hasRules(RulesLeftOut):
+			return needsRules(RulesLeftOut)
+		case slices.Equal(f.Wanted, c.New) && slices.Equal(f.LeftOut.Wanted, c.NewLeftOut):
 			return Result{}
-		case !slices.Equal(f.Wanted, c.Old):
+		case !slices.Equal(f.Wanted, c.Old), !slices.Equal(f.LeftOut.Wanted, c.OldLeftOut):
 			return errFilesChanged
 		case f.Put.Len() > 0:
 			return errPutWaits
 		}
 		b.wantOnly(c.New)
+		f.leaveOut(c.NewLeftOut)
 		return Result{}
 	})
 }

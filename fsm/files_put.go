@@ -1,6 +1,8 @@
 package fsm
 
 import (
+	"strings"
+
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
@@ -15,6 +17,9 @@ func (f *Files) addPut(put fileset.Set, replaces []string) Result {
 		return refused(err.Error())
 	case f.Unreplicated != "":
 		return refused("the files aren't replicated now; change them on node " + f.Node)
+	case WithoutLeftOut(put, f.LeftOut.Wanted).Len() < put.Len():
+		return refused("a file is in a path that is left out (" + strings.Join(f.LeftOut.Wanted, ", ") +
+			"); send only the others, or replicate that path again with `botnode files add PATH`")
 	case f.Put.Len() > 0:
 		return errPutWaits
 	}

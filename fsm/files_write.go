@@ -209,6 +209,7 @@ func (c *WriteFiles) finish(s *State, b *Bot, set fileset.Set) Result {
 	}
 	f.Set = set
 	f.Paths = c.Paths
+	f.LeftOut.OfSet = f.LeftOut.InForce
 	f.Unreplicated = ""
 	f.Rev++
 	return Result{Version: f.Rev}

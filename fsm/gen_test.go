@@ -584,7 +584,10 @@ func (g *gen) files(b *Bot, cp Copy) Command {
 		&ClaimFiles{b.Name, cp.Node, g.near(b.Files.Rev), cp.ID, []string{"", "large"}[g.n("large", 0, 1)]},
 		&Rollback{b.Name, g.near(b.Releases.Rev), g.near(b.Releases.Previous)},
 		&ResetFiles{b.Name, g.near(b.Files.Rev), g.n("forget", 0, 1) == 1},
-		&ChangePaths{b.Name, b.Files.Wanted, []string{"data", "more"}[:g.n("paths", 0, 2)]},
+		&ChangePaths{
+			b.Name, b.Files.Wanted, []string{"data", "more"}[:g.n("paths", 0, 2)],
+			b.Files.LeftOut.Wanted, []string{"data/a"}[:g.n("left out", 0, 1)],
+		},
 		&ReportFileLimits{b.Name, cp.Node, FileLimits{Private: []string{"more"}}},
 		&CountSuperseded{ConsumerRef{b.Name, WorkerConsumer}, cp.ID, g.near(cp.Superseded + 1)},
 		&ReportDiscord{cp.Node, g.n("lacking", 0, 1) == 1},

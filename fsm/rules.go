@@ -161,6 +161,9 @@ const RulesBackupFacts = 10
 // shards and the leadership follow it.
 const RulesHome = 11
 
+// RulesLeftOut are the first rules under which a path inside a replicated folder can be left out.
+const RulesLeftOut = 11
+
 // rulesSettings are the first rules under which a bot's settings override the nodes' flags for workers and alerts.
 const rulesSettings = 10
 

@@ -56,6 +56,7 @@ type Capture struct {
 	counts     Counts
 	metadata   []byte
 	bots       []botCapture
+	staleFiles bool
 }
 
 // botCapture is one bot's part of a Capture.
@@ -105,6 +106,7 @@ func (s *State) capture(index uint64) *Capture {
 			bc.pending = append(bc.pending, sh.pending.Copy())
 		}
 		c.bots = append(c.bots, bc)
+		c.staleFiles = c.staleFiles || b.Files.Unreplicated != ""
 	}
 	return c
 }
@@ -123,6 +125,9 @@ func (c *Capture) Index() uint64 { return c.index }
 
 // Digest returns the digest of the captured state.
 func (c *Capture) Digest() Digest { return c.digest }
+
+// HasStaleFiles reports whether a worker had newer files than the captured ones, which weren't replicated.
+func (c *Capture) HasStaleFiles() bool { return c.staleFiles }
 
 // Release frees the captured caches. A running WriteTo still finishes; a later one fails.
 func (c *Capture) Release() {

@@ -43,6 +43,8 @@ type Backup struct {
 	Occasion  string `json:"occasion,omitempty"` // "" if it isn't known
 	// Places are all places that have the backup: "node ID", or "S3".
 	Places []string `json:"places"`
+	// StaleFiles means that a worker's files in it are older than the backup, since their replication had stopped.
+	StaleFiles bool `json:"stale_files,omitempty"`
 }
 
 // UnlistedPlace is a place whose backups are missing from a list.

@@ -15,6 +15,8 @@ type FileList struct {
 	Paths     []string `json:"paths"` // the replicated paths
 	Count     int      `json:"count"`
 	SizeBytes int64    `json:"size_bytes"`
+	// LeftOut are the paths inside Paths that aren't replicated.
+	LeftOut []string `json:"left_out,omitempty"`
 	// NewPaths are those of Paths whose files the cluster has yet to get, from the node that ran the worker last.
 	NewPaths []string `json:"new_paths,omitempty"`
 	// PathsWait means that the worker has yet to be stopped for a change of Paths.
@@ -148,6 +150,7 @@ func (f FileClient) Add(ctx context.Context, paths ...string) error {
 }
 
 // Remove ends the replication of paths, and thereby restarts the worker. The cluster drops its copy of their files.
+// A path inside a replicated folder is left out from then on, until Add names it.
 func (f FileClient) Remove(ctx context.Context, paths ...string) error {
 	return f.c.post(ctx, "/files/remove", wire.PathsRequest{Paths: paths}, nil)
 }

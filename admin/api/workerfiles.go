@@ -27,6 +27,10 @@ type WorkerFiles struct {
 	Bytes int64    `json:"bytes"`
 	// Folders aren't in Count, but count toward the limit.
 	Folders int `json:"folders,omitempty"`
+	// LeftOut are the paths inside Paths that aren't replicated.
+	LeftOut []string `json:"left_out,omitempty"`
+	// Largest says in words which paths take the most, while the files are near their limit.
+	Largest string `json:"largest,omitempty"`
 	// Node is the node that has written the files last.
 	Node string `json:"node"`
 	// Unreplicated says why the newest writes are only on Node; "" while they are replicated.

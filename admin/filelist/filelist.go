@@ -30,6 +30,7 @@ func Describe(b *fsm.Bot) api.FileList {
 		Revision: f.Rev, Paths: Paths(b), Count: f.Set.Files(), SizeBytes: f.Set.Size(), Node: f.Node,
 		Unreplicated: f.Unreplicated, LastPut: f.PutRev, PutWaits: f.Put.Len() > 0, DroppedPut: f.PutDropped,
 		NewPaths: f.NewPaths(), PathsWait: f.PathsWait(), Flags: flags, Files: []api.File{}, Saved: describeSaved(f),
+		LeftOut: f.LeftOut.Wanted,
 	}
 }
 

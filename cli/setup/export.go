@@ -126,7 +126,10 @@ func (r *run) writeBot(dir string, b *backup, archive string) error {
 		return err
 	}
 	if archive != "" {
-		host := &hostFiles{code: withoutPaths(code, b.files.Paths), replicated: replicated}
+		host := &hostFiles{
+			code: withoutPaths(code, b.files.Paths), replicated: replicated,
+			leftOut: b.files.LeftOut.OfSet, exported: set,
+		}
 		if err := r.unpack(archive, folder, host); err != nil {
 			return fmt.Errorf("the files of the node %s: %w", b.files.Node, err)
 		}

@@ -29,11 +29,16 @@ var writtenList = regexp.MustCompile(`^` + worker.ReleasesDir + `/[^/]+/written\
 // hostFiles chooses among a host's files as its node would: see docs/design/releases.md, "The bot's files".
 type hostFiles struct {
 	code       fileset.Set
-	replicated []string // the paths that come from the cluster
+	replicated []string    // the paths that come from the cluster
+	leftOut    []string    // the paths inside those that the cluster lacks
+	exported   fileset.Set // all that has come from the cluster
 	written    map[string]json.RawMessage
 }
 
 func (h *hostFiles) isWanted(name string) bool {
+	if fileset.Covers(h.leftOut, name) {
+		return h.exported.Get(name) == nil
+	}
 	if fileset.Covers(h.replicated, name) || fileset.Within(name, worker.AsideDir) {
 		return false
 	}

@@ -25,6 +25,7 @@ func (k *Keeper) write(to io.Writer, occasion string) (h backupfile.Header, err 
 		Created: time.Now().UTC().Truncate(time.Millisecond),
 		Index:   c.Index(), Term: k.o.Raft.Term(), Generation: c.Generation(), Digest: c.Digest().String(),
 		Counts: backupfile.Counts(c.Counts()), Addrs: k.o.Node.Addrs(), TLS: k.o.Keys != nil, Occasion: occasion,
+		StaleFiles: c.HasStaleFiles(),
 	}
 	w, err := backupfile.NewWriter(to, h, sealWith(k.o.Keys))
 	if err != nil {

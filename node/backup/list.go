@@ -86,6 +86,7 @@ func addHeader(b *api.Backup, file io.ReadCloser) {
 	if r, err := backupfile.NewReader(file, nil); err == nil {
 		b.CreatedMS = r.Header.Created.UnixMilli()
 		b.Occasion = r.Header.Occasion
+		b.StaleFiles = r.Header.StaleFiles
 	}
 }
 

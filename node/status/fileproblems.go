@@ -12,7 +12,7 @@ import (
 )
 
 // nearLimitPercent is the share of a limit from which a worker's files are reported.
-const nearLimitPercent = 80
+const nearLimitPercent = 60
 
 // files reports a worker's files that aren't replicated, or are near the limit for replication.
 func (f *finder) files(w *api.Worker) {
@@ -23,8 +23,12 @@ func (f *finder) files(w *api.Worker) {
 	}
 	switch {
 	case files.Unreplicated != "":
+		cure := "remove that cause on node " + files.Node
+		if _, largest, isTooLarge := strings.Cut(files.Unreplicated, fileset.ErrTooLarge.Error()); isTooLarge {
+			cure = shrinkFiles(largest)
+		}
 		f.add("files_unreplicated",
-			"remove that cause on node "+files.Node+", and replication resumes by itself. If its disk is lost, "+
+			cure+"; replication then resumes by itself. If that node's disk is lost, "+
 				"`botnode files accept-loss` goes on with the last replicated files",
 			"the files of bot %s are NOT REPLICATED: %s. Only node %s has the newest writes, backups lack them, "+
 				"and no other node starts the bot until you accept their loss", w.Bot, files.Unreplicated, files.Node)
@@ -34,13 +38,26 @@ func (f *finder) files(w *api.Worker) {
 				"and take it out of the nodes' --files",
 			"bot %s goes on without replicating %s, because of where it runs: %s",
 			w.Bot, strings.Join(files.NewPaths, ", "), files.Blocked)
-	case files.Bytes*100 >= fileset.MaxBytes*nearLimitPercent,
-		(files.Count+files.Folders)*100 >= fileset.MaxFiles*nearLimitPercent:
-		f.add("files_near_limit", "see them with `botnode files list`; "+
-			"delete what the bot doesn't need, and keep logs and downloads outside of the replicated paths",
-			"the files of bot %s are near the limit, past which they aren't replicated: %d of %d MiB, %d of %d files",
-			w.Bot, files.Bytes>>20, fileset.MaxBytes>>20, files.Count+files.Folders, fileset.MaxFiles)
+	case isNearLimit(files):
+		f.add("files_near_limit", shrinkFiles(files.Largest),
+			"the files of bot %s are near the limit, past which they aren't replicated: "+
+				"%d of %d MiB, %d of %d files; %s",
+			w.Bot, files.Bytes>>20, fileset.MaxBytes>>20, files.Count+files.Folders, fileset.MaxFiles, files.Largest)
 	}
+}
+
+func isNearLimit(files *api.WorkerFiles) bool {
+	return files.Bytes*100 >= fileset.MaxBytes*nearLimitPercent ||
+		(files.Count+files.Folders)*100 >= fileset.MaxFiles*nearLimitPercent
+}
+
+// shrinkFiles returns the cure for files that are too large. largest is a result of fileset.Largest.
+func shrinkFiles(largest string) string {
+	if strings.Contains(largest, `-wal"`) {
+		return "have the bot or `botnode exec` run `PRAGMA wal_checkpoint(TRUNCATE)`, but never delete a -wal file"
+	}
+	return "leave out a log or a cache with `botnode files remove PATH`, " +
+		"or delete data with `botnode exec -- COMMAND` (in SQLite: DELETE, then VACUUM)"
 }
 
 // stateFiles reports files that a worker writes and that aren't replicated. It says nothing of a bot that has only one

@@ -23,9 +23,13 @@ func TestProblemsOfFilesAndReleases(t *testing.T) {
 		worker       api.Worker
 		codes, words string
 	}{
-		"small files": {api.Worker{Files: &api.WorkerFiles{Bytes: 409 << 20}}, "", ""},
-		"large files": {api.Worker{Files: &api.WorkerFiles{Bytes: 410 << 20}}, "files_near_limit", "410 of 512 MiB"},
-		"many files":  {api.Worker{Files: &api.WorkerFiles{Count: 80_000}}, "files_near_limit", ""},
+		"small files": {api.Worker{Files: &api.WorkerFiles{Bytes: 307 << 20}}, "", ""},
+		"large files": {api.Worker{Files: &api.WorkerFiles{Bytes: 308 << 20}}, "files_near_limit", "308 of 512 MiB"},
+		"many files":  {api.Worker{Files: &api.WorkerFiles{Count: 60_000, Largest: "x/y"}}, "files_near_limit", "x/y"},
+		"a WAL that can't be merged": {
+			api.Worker{Files: &api.WorkerFiles{Bytes: 400 << 20, Largest: `"a.db-wal" has 200 MiB`}},
+			"files_near_limit", "wal_checkpoint(TRUNCATE)",
+		},
 		"unreplicated": {
 			api.Worker{Files: &api.WorkerFiles{Unreplicated: "x"}, Copies: blocked(api.WorkerLacksWrites, "b")},
 			"files_unreplicated", "",

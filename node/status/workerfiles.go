@@ -6,6 +6,7 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/admin/filelist"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // describeFiles adds a worker's releases, files and folders.
@@ -18,6 +19,10 @@ func describeFiles(w *api.Worker, b *fsm.Bot) {
 		w.Files = &api.WorkerFiles{
 			Paths: append([]string{}, f.Paths...), Count: count, Bytes: f.Set.Size(), Node: f.Node,
 			Folders: f.Set.Len() - count, Unreplicated: f.Unreplicated, NewPaths: f.NewPaths(),
+			LeftOut: f.LeftOut.InForce,
+		}
+		if isNearLimit(w.Files) {
+			w.Files.Largest = fileset.Largest(f.Set.Sizes())
 		}
 		if where, why := b.PathsBlocked(); why != "" {
 			w.Files.Blocked = where + ": " + why

@@ -14,6 +14,7 @@ import (
 
 	"github.com/botnode/botnode/internal/testkit/goal"
 	"github.com/botnode/botnode/internal/testkit/wait"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 const (
@@ -129,4 +130,36 @@ func (p *project) measureRestarts(t *testing.T) {
 	}
 	goal.AtMost(t, "a restart after kill -9: the node's CPU", maxRestartCPU, cpu, nil)
 	goal.AtMost(t, "the same: until the next answer", maxRestartSilence, silence, nil)
+}
+
+func TestLogPastTheLimitIsLeftOut(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("long form: it restarts the bot three times")
+	}
+	p := projectWithState(t)
+	host := p.host()
+	backup := func(name string) []string { return []string{"backup", "save", p.path(name)} }
+	log := p.File(host+"/data/bot.log", "line")
+	p.bothHave("b", "ab")
+	p.OK(host, backup("with-log")...)
+	p.Must(os.Truncate(log, fileset.MaxBytes+1))
+	p.bothHave("c", "abc")
+	wait.For(t, "the status names the path", func() error { return p.says(`"data/bot.log" has 512 MiB`, "status") })
+	p.Must(p.says("botnode files remove PATH", "status"))
+	p.Must(p.says("OUTDATED", backup("stale")...))
+
+	p.OK(host, "files", "remove", "data/bot.log", "--yes")
+	if p.says("OUTDATED", backup("fresh")...) == nil {
+		t.Error("a backup is still outdated after the cure")
+	}
+	p.bothHave("d", "abcd")
+	p.restores(p.path("with-log"))
+	p.bothHave("e", "abe")
+	if info, err := os.Stat(log); err != nil || info.Size() <= fileset.MaxBytes {
+		t.Errorf("the log hasn't stayed as it was: %v, %v", info, err)
+	}
+	p.kill(host)
+	p.bothHave("f", "abef")
+	p.answers("!read data/bot.log", "")
 }

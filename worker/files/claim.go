@@ -100,7 +100,8 @@ func (c *claim) record(ctx context.Context, unreplicated string) error {
 func (c *claim) write(ctx context.Context, next fileset.Set) (err error) {
 	f := &c.files
 	paths := c.o.Paths.Names()
-	if next.Sum() == f.Set.Sum() && f.Unreplicated == "" && slices.Equal(paths, f.Paths) {
+	hasSamePaths := slices.Equal(paths, f.Paths) && slices.Equal(c.o.leftOut, f.LeftOut.OfSet)
+	if next.Sum() == f.Set.Sum() && f.Unreplicated == "" && hasSamePaths {
 		return nil
 	}
 	var rev uint64
@@ -113,6 +114,7 @@ func (c *claim) write(ctx context.Context, next fileset.Set) (err error) {
 	f.Set = next
 	f.Rev = rev
 	f.Paths = paths
+	f.LeftOut.OfSet = c.o.leftOut
 	f.Unreplicated = ""
 	return nil
 }

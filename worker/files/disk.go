@@ -57,14 +57,14 @@ func isPlaceholder(path string) bool {
 
 // hasFiles reports whether a regular file, other than a placeholder, is at or below a location. It is also true if
 // something there can't be read, since that may be such a file.
-func hasFiles(at string) bool {
-	foundOrFailed := walk(at, "", func(below string, info fs.FileInfo) error {
-		if info.Mode().IsRegular() && !isPlaceholder(below) {
-			return fs.SkipAll
-		}
-		return nil
-	})
-	return foundOrFailed != nil
+func hasFiles(at string) bool { return walk(at, "", stopAtFile) != nil }
+
+// stopAtFile makes a walk fail at the first regular file that is no placeholder.
+func stopAtFile(path string, info fs.FileInfo) error {
+	if info.Mode().IsRegular() && !isPlaceholder(path) {
+		return fs.SkipAll
+	}
+	return nil
 }
 
 // walk visits the files, folders and links at and below a location, and follows no link. visit gets the path of each

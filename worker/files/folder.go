@@ -53,6 +53,7 @@ func newFolder(o *Options, home string) (*folder, error) {
 	if err != nil {
 		return nil, err
 	}
+	w.leftOut = o.leftOut
 	f := &folder{
 		o: o, watcher: w, claim: claim{o: o}, home: home, rewrites: newRewrites(o.times), users: 1,
 		wake: make(chan struct{}, 1), ended: make(chan struct{}), progress: make(chan struct{}),

@@ -50,8 +50,11 @@ type Options struct {
 	Private []string
 	Logger  *zap.Logger
 
-	times times
-	known knownFiles // only the folder that is open uses it
+	leftOut []string // in a folder's copy: the paths inside Paths that aren't replicated
+
+	times        times
+	largeJournal int64      // tests lower it
+	known        knownFiles // only the folder that is open uses it
 }
 
 // times are the keeper's waits, which tests change. While a cut waits for a file, the bot's answers wait too.
@@ -83,6 +86,7 @@ type Keeper struct {
 // New returns a keeper, which touches nothing before Open.
 func New(o Options) *Keeper {
 	o.times = cmp.Or(o.times, defaultTimes)
+	o.largeJournal = cmp.Or(o.largeJournal, largeJournal)
 	o.known = knownFiles{}
 	k := &Keeper{o: o, opening: make(chan struct{}, 1)}
 	k.ctx, k.cancel = context.WithCancel(context.Background())
@@ -160,6 +164,8 @@ func (k *Keeper) newFolder(home string, paths []string) (f *folder, err error) {
 	for path := range o.Paths {
 		o.Paths[path] = o.Paths[path] || k.o.Paths[path] // only a flag can end in a slash
 	}
+	files, _ := (&claim{o: &o}).applied()
+	o.leftOut = files.LeftOut.InForce // it changes only while no copy runs
 	if f, err = newFolder(&o, home); err != nil || len(k.o.Paths) > 0 {
 		return f, err
 	}

@@ -45,7 +45,7 @@ type shortForm struct {
 func (f *folder) shorten(found listing) shortForms {
 	forms := shortForms{}
 	for path, info := range found {
-		if info.Size() <= largeJournal || databaseOf(path) == path || f.rootOf(databaseOf(path)) == nil {
+		if info.Size() <= f.o.largeJournal || databaseOf(path) == path || f.rootOf(databaseOf(path)) == nil {
 			continue
 		}
 		database := databaseOf(path)
@@ -54,7 +54,7 @@ func (f *folder) shorten(found listing) shortForms {
 		switch {
 		case r == nil:
 			found.refresh(path, f.location(path)) // a journal that has just ended must not count toward the limit
-		case r.used > max(largeJournal, r.size/mergedFraction):
+		case r.used > max(f.o.largeJournal, r.size/mergedFraction):
 			forms[database] = &shortForm{size: r.size, merged: r, suffix: suffix, journalInfo: info}
 			found[database] = databaseInfo
 			delete(found, path)

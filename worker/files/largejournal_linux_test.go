@@ -6,12 +6,20 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
 	"github.com/botnode/botnode/worker"
 )
 
-// largeDatabase begins a program whose database is larger than largeJournal. Its function step runs statements, and
-// then waits for the test.
+// withLowThreshold returns a running node for which a journal of largeDatabase is large.
+func withLowThreshold(t *testing.T) (*node, worker.Run) {
+	n := newCluster(t).node("joe", "data")
+	n.o.largeJournal = 64 << 10
+	return n, n.start("")
+}
+
+// largeDatabase begins a program with a database of minTracked bytes. Its function step runs statements, and then
+// waits for the test.
 const largeDatabase = `
 import os, sqlite3, time
 db = sqlite3.connect("data/bot.db", isolation_level=None)
@@ -24,8 +32,9 @@ def step(statements):
     while not os.path.exists("next"):
         time.sleep(0.01)
     os.remove("next")
-run("""pragma secure_delete=off; create table t (n, b);
-    with recursive r(i) as (select 1 union all select i + 1 from r where i < 12000)
+run("""pragma secure_delete=off; pragma cache_size=20; pragma wal_autocheckpoint=100;
+    create table t (n, b);
+    with recursive r(i) as (select 1 union all select i + 1 from r where i < 1100)
     insert into t select 0, randomblob(900) from r""")
 `
 
@@ -38,7 +47,7 @@ func (n *node) recoveredBySQLite(files texts) string {
 			n.write(texts{"copy/" + filepath.Base(path): text})
 		}
 	}
-	n.sh(`python3 -c 'import sqlite3
+	n.sh(`python3 -Sc 'import sqlite3
 db = sqlite3.connect("copy/bot.db")
 assert db.execute("pragma integrity_check").fetchall() == [("ok",)]
 assert db.execute("select count(distinct n) from t").fetchall() == [(1,)]
@@ -48,7 +57,7 @@ db.close()'`)
 
 func TestLargeJournalsAreReplicatedAsSQLiteRecoversThem(t *testing.T) {
 	const changeAll = "update t set n = n + 1, b = randomblob(900)"
-	const grow = "insert into t select * from t limit 500"
+	const grow = "insert into t select * from t limit 50"
 	for name, steps := range map[string][]string{
 		"wal": {
 			"pragma journal_mode=wal; delete from t where rowid % 10 = 0; vacuum", grow,
@@ -56,12 +65,12 @@ func TestLargeJournalsAreReplicatedAsSQLiteRecoversThem(t *testing.T) {
 			"begin;" + changeAll, "rollback; pragma wal_checkpoint", "pragma wal_checkpoint(truncate)",
 		},
 		"rollback": {
-			"pragma cache_size=50; begin;" + grow + ";" + changeAll, "commit", "begin;" + changeAll, "rollback",
+			"begin;" + grow + ";" + changeAll, "commit", "begin;" + changeAll, "rollback",
 			"pragma synchronous=off; begin;" + changeAll, "commit",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			n, r := running(t, nil)
+			n, r := withLowThreshold(t)
 			script := largeDatabase
 			for _, step := range steps {
 				script += fmt.Sprintf("step(%q)\n", step)
@@ -76,7 +85,7 @@ func TestLargeJournalsAreReplicatedAsSQLiteRecoversThem(t *testing.T) {
 				if n.recoveredBySQLite(n.committed()) != want {
 					t.Fatalf("after %s, the cluster has another database than the disk", step)
 				}
-				if size := n.files().Set.Size(); size > int64(len(want))+1<<20 {
+				if size := n.files().Set.Size(); size > int64(len(want))*5/4 {
 					t.Errorf("after %s, the cluster has %d bytes for a database of %d", step, size, len(want))
 				}
 				n.write(texts{"next": ""})
@@ -91,7 +100,7 @@ func TestCutsDuringLargeTransactions(t *testing.T) {
 	}
 	for _, mode := range []string{"wal", "delete", "truncate", "persist"} {
 		t.Run(mode, func(t *testing.T) {
-			n, r := running(t, nil)
+			n, r := withLowThreshold(t)
 			p := n.python(r, largeDatabase+`run("pragma journal_mode=`+mode+`")
 print("ready")
 while True:
@@ -99,7 +108,11 @@ while True:
 			p.lines.Scan()
 			for range 20 {
 				check(t, n.Commit(t.Context()))
+				p.Pause() // it would take a core from the check
 				n.recoveredBySQLite(n.committed())
+				p.Resume()
+				before := n.current.Load().watcher.count()
+				wait.Until(t, "the program writes", func() bool { return n.current.Load().watcher.count() > before })
 			}
 			if n.logged("files_unreplicated") > 0 {
 				t.Errorf("replication has stopped: %v", n.logs.All())
@@ -110,7 +123,7 @@ while True:
 
 // withLargeWAL returns a node whose program was killed while its newest data was only in a large WAL.
 func withLargeWAL(t *testing.T) (*node, worker.Run) {
-	n, r := running(t, nil)
+	n, r := withLowThreshold(t)
 	p := n.python(r, largeDatabase+`step("pragma journal_mode=wal; pragma wal_autocheckpoint=0; update t set n = 1")`)
 	p.lines.Scan()
 	p.kill()

@@ -117,7 +117,7 @@ func (f *folder) staleRoots(old marker) (stale []*root, err error) {
 	ahead := f.isAhead(old, files)
 	for _, r := range f.roots {
 		// lost means that this disk can't be trusted to have the root's newest files.
-		lost := !ahead || r.hasVanished(files.Set)
+		lost := !ahead || f.hasVanished(r)
 		if files.Unreplicated != "" {
 			if lost {
 				return nil, fmt.Errorf("the newest files weren't replicated, and %s may not have them; "+

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
@@ -35,9 +36,22 @@ func (r *root) hasFilesIn(set fileset.Set) bool {
 	return false
 }
 
-// hasVanished reports whether the root has files in the committed set, but none on the disk.
-func (r *root) hasVanished(committed fileset.Set) bool {
-	return r.hasFilesIn(committed) && !hasFiles(r.at)
+// hasVanished reports whether a root has files in the committed set, but none on the disk.
+func (f *folder) hasVanished(r *root) bool {
+	return r.hasFilesIn(f.claim.files.Set) && f.walk(r.path, stopAtFile) == nil
+}
+
+// walk visits what is replicated at and below a path.
+func (f *folder) walk(top string, visit func(path string, info fs.FileInfo) error) error {
+	return walk(f.location(top), top, func(path string, info fs.FileInfo) error {
+		if fsm.IsLeftOut(f.o.leftOut, path, info.IsDir()) {
+			return fs.SkipDir
+		}
+		if err := visit(path, info); err != nil || !slices.Contains(f.o.leftOut, path) {
+			return err
+		}
+		return fs.SkipDir
+	})
 }
 
 // atHome returns where a path is in the home, without links.

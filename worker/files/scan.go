@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
@@ -44,14 +45,14 @@ func (c *cut) list(paths dirty) (listing, fileset.Changes, error) {
 		if len(found) > fileset.MaxFiles {
 			return c.tooLarge(found, nil)
 		}
-		if err := fileset.CheckPath(path); err != nil || !info.IsDir() {
+		if err := fileset.CheckPath(path); err != nil || !info.IsDir() || slices.Contains(c.o.leftOut, path) {
 			return err
 		}
 		return c.watcher.watch(c.location(path), "", path)
 	}
 	for path := range paths {
 		if !paths.has(filepath.Dir(path)) { // otherwise the walk of a folder above covers it
-			if err := walk(c.location(path), path, visit); err != nil {
+			if err := c.walk(path, visit); err != nil {
 				return nil, nil, err
 			}
 		}

@@ -132,7 +132,7 @@ func (f *folder) detachMovedJournals(roots ...*root) error {
 	}
 	for _, r := range roots {
 		for _, path := range withJournals(r.path) {
-			_ = walk(f.location(path), path, visit) // the first cut reports what can't be read
+			_ = f.walk(path, visit) // the first cut reports what can't be read
 		}
 	}
 	for _, at := range journals {

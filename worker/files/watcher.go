@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
@@ -53,6 +54,7 @@ type event struct {
 // database's journal when that is created, and learns from it which parts of the database are written.
 type watcher struct {
 	roots   []string       // the paths of --files
+	leftOut []string       // the paths in them whose changes don't count
 	closing sync.WaitGroup // the goroutines in which trackers close journals
 
 	mu    sync.Mutex // guards what follows; reading the queue never blocks
@@ -207,6 +209,10 @@ func (w *watcher) handle(e event) {
 
 // note records that something has happened to a path.
 func (w *watcher) note(path string, kind eventKind) {
+	mayBeFolder := kind == replaced || kind == folderMoved
+	if fsm.IsLeftOut(w.leftOut, path, mayBeFolder) {
+		return
+	}
 	w.noteForTrackers(path, kind)
 	switch kind {
 	case written:

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
@@ -42,12 +43,25 @@ func (f *folder) writeOut(ctx context.Context, roots []*root, old marker) error 
 		if staysFolder {
 			continue
 		}
+		if found[path].IsDir() && f.holdsLeftOut(path) {
+			if want.Get(path) == nil {
+				continue
+			}
+			a.discard = false // a file takes the folder's place, and the cluster has never had all that is in it
+		}
 		delete(f.o.known, path)
 		if err := a.take(f.location(path), path); err != nil {
 			return err
 		}
 	}
 	return f.writeDiffering(ctx, want, differs, found)
+}
+
+// holdsLeftOut reports whether a folder has something on the disk that the cluster lacks because it was left out.
+func (f *folder) holdsLeftOut(dir string) bool {
+	return slices.ContainsFunc(slices.Concat(f.o.leftOut, f.claim.files.LeftOut.OfSet), func(path string) bool {
+		return fileset.Within(path, dir) && exists(f.location(path))
+	})
 }
 
 // writeDiffering writes the wanted files that differ from those on the disk. If a write fails, it removes the partial
@@ -77,7 +91,7 @@ func (f *folder) writeDiffering(ctx context.Context, want fileset.Set, differs m
 // a `botnode files put`.
 func (f *folder) wantedIn(roots []*root) (want fileset.Set, err error) {
 	all := fileset.Changes{}
-	for file := range f.claim.files.Set.All() {
+	for file := range fsm.WithoutLeftOut(f.claim.files.Set, f.o.leftOut).All() {
 		r := f.rootOf(file.Path)
 		if !slices.Contains(roots, r) {
 			continue
@@ -103,7 +117,7 @@ func (f *folder) listRoots(roots []*root) (found listing, err error) {
 	}
 	for _, r := range roots {
 		for _, path := range withJournals(r.path) {
-			err = errors.Join(err, walk(f.location(path), path, visit))
+			err = errors.Join(err, f.walk(path, visit))
 		}
 	}
 	return found, err
@@ -143,6 +157,7 @@ func (f *folder) inspect(found listing, want fileset.Set, all bool) (have filese
 // differences returns the paths that have to be replaced. A database's path stands for its journals too, since they
 // only work together. A local file under a path that is new to the cluster isn't replaced.
 func (f *folder) differences(found listing, have, want fileset.Set) map[string]bool {
+	files := &f.claim.files
 	differs := map[string]bool{}
 	for file := range want.All() {
 		if local := have.Get(file.Path); local == nil || local.Kind != file.Kind || local.Sum() != file.Sum() {
@@ -150,7 +165,8 @@ func (f *folder) differences(found listing, have, want fileset.Set) map[string]b
 		}
 	}
 	for path := range found {
-		known := fileset.Covers(f.claim.files.Paths, path) || want.Get(databaseOf(path)) != nil
+		wasReplicated := fileset.Covers(files.Paths, path) && !fileset.Covers(files.LeftOut.OfSet, path)
+		known := wasReplicated || want.Get(databaseOf(path)) != nil
 		if known && want.Get(path) == nil {
 			differs[databaseOf(path)] = true
 		}

@@ -51,6 +51,8 @@ type Header struct {
 	TLS   bool     `json:"tls,omitempty"`
 	// Occasion says why the backup was saved: see api.OccasionScheduled. Older versions wrote none.
 	Occasion string `json:"occasion,omitempty"`
+	// StaleFiles means that a worker had newer files, which weren't replicated. Older versions didn't say so.
+	StaleFiles bool `json:"stale_files,omitempty"`
 }
 
 // Counts tell how much is in the state.
