@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/transport"
@@ -20,6 +21,9 @@ import (
 // errNoToken means that no token is configured for the bot.
 var errNoToken = errors.New("no bot token: set BOTNODE_TOKEN or DISCORD_TOKEN, or pass --token-file; " +
 	"./.env is read only for a bot's command after --")
+
+const hintSimulator = "to try it without Discord, use `botnode dev`; or run the simulator `discordsim` " +
+	"(cmd/discordsim in the source), pass the address that it prints as --discord-api, and set any token"
 
 // noTokenError matches errNoToken but has its own message.
 type noTokenError struct{ words string }
@@ -82,6 +86,8 @@ func (a *starter) loadTokens(c *startConfig, flags *pflag.FlagSet, f *file) erro
 			b.Token = token
 		case errors.Is(err, fs.ErrNotExist) && mayHaveKeys(&c.node) && isMember(c.node.DataDir):
 			c.notes = append(c.notes, "no local bot token; using the one stored in the cluster: "+err.Error())
+		case errors.Is(err, errNoToken):
+			return errs.WithHint(&usageError{err}, hintSimulator)
 		default:
 			return &usageError{err}
 		}

@@ -125,7 +125,8 @@ func (c *Client) transportError(r call, err error) error {
 		return WithHint(fmt.Errorf("%w at %s: %w", ErrUnreachable, c.BaseURL, err), tlsHint(err))
 	case reading || notSent:
 		return WithHint(fmt.Errorf("%w at %s: %w", ErrUnreachable, c.BaseURL, err),
-			"is the node running? --http (or BOTNODE_HTTP) selects the node to connect to")
+			"is the node running? To ask another node, pass its --http-addr as --http (or BOTNODE_HTTP), "+
+				"as in `--http http://127.0.0.1:7202`")
 	}
 	return WithHint(fmt.Errorf("%w: no response from %s: %w", ErrUnknownOutcome, c.BaseURL, err),
 		"check `botnode status` to see whether the command took effect")

@@ -23,7 +23,7 @@ import (
 
 // walk runs the commands of docs/multi-node.md. They are run as they are
 // printed, but that a node's window is a process of the test, and that the
-// page's addresses and the program's place are others.
+// page's ports are others. GOFLAGS keeps the program out of the checkout.
 type walk struct {
 	*cluster
 	beside *testcluster.Cluster // the page's second cluster
@@ -32,11 +32,10 @@ type walk struct {
 	said   string            // what the last section has printed
 }
 
-// part is a section of the page: its commands and its Go program, if it has one.
+// part is a section of the page with its commands.
 type part struct {
 	title    string
 	commands []string
-	program  string
 }
 
 // parts reads the page: commands are the lines that are indented by four.
@@ -47,13 +46,6 @@ func parts(t *testing.T, path string) (all []part) {
 	for _, section := range strings.Split(string(doc), "\n## ")[1:] {
 		title, body, _ := strings.Cut(section, "\n")
 		p := part{title: title}
-		if before, rest, ok := strings.Cut(body, "```go\n"); ok {
-			program, after, closed := strings.Cut(rest, "```\n")
-			if !closed {
-				t.Fatalf("%s: a program without an end", title)
-			}
-			p.program, body = program, before+after
-		}
 		for line := range strings.Lines(body) {
 			if command, ok := strings.CutPrefix(line, "    "); ok {
 				p.commands = append(p.commands, strings.TrimSpace(command))
@@ -99,9 +91,6 @@ func (w *walk) here(command string) string {
 // run runs a section's commands, one after the other.
 func (w *walk) run(p part) {
 	w.T.Helper()
-	if p.program != "" {
-		w.Must(os.WriteFile(filepath.Join(w.dir, "mybot.go"), []byte(p.program), 0o600))
-	}
 	w.said = ""
 	for _, command := range p.commands {
 		printed := command
@@ -113,11 +102,11 @@ func (w *walk) run(p part) {
 		dir := w.dir
 		if strings.HasPrefix(command, "go build ") { // where the module is
 			dir = filepath.Join("..", "..")
-			command = strings.ReplaceAll(command, "mybot", filepath.Join(w.dir, "mybot"))
 		}
 		ctx, cancel := context.WithTimeout(w.T.Context(), 2*time.Minute)
 		sh := exec.CommandContext(ctx, "/bin/sh", "-e", "-c", command)
 		sh.Dir, sh.Env = dir, append(os.Environ(), w.env()...)
+		sh.Env = append(sh.Env, "GOFLAGS="+os.Getenv("GOFLAGS")+" -o="+w.dir)
 		out, err := sh.CombinedOutput()
 		cancel()
 		if err != nil {
