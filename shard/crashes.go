@@ -38,7 +38,10 @@ type CrashGate interface {
 }
 
 // crashedRun is a run that has crashed a node's process.
-type crashedRun struct{ label, node string }
+type crashedRun struct {
+	label, node string
+	announced   time.Time
+}
 
 // endedProcess is a process that has ended unplanned, which may have been a crash.
 type endedProcess struct {
@@ -58,6 +61,13 @@ func (c *crashes) addRun(run crashedRun) {
 	defer c.mu.Unlock()
 	c.runs = append(c.runs, run)
 	c.runs = c.runs[max(0, len(c.runs)-maxCrashedRuns):]
+}
+
+// namedSince reports whether a crashed run has been announced since an entry was read.
+func (c *crashes) namedSince(e *fsm.Entry) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.runs) > 0 && c.runs[len(c.runs)-1].announced.UnixMilli() >= e.At
 }
 
 // findRun returns the node that a run has crashed, or "", and whether any run of the same handler has crashed a node.

@@ -86,6 +86,7 @@ func newDispatcher(m *Manager) *dispatcher {
 	d.lanes.Order = func(e *fsm.Entry, handler string) protocol.Order { return m.policyFor(e, handler).Order }
 	d.lanes.Harmless = func(bot, handler string) bool { return m.policy(bot, handler).Harmless }
 	d.lanes.Linked = m.o.Linked
+	d.lanes.CrashNamedSince = m.crashes.namedSince
 	d.lanes.Expired = d.expired
 	d.lanes.Urgent = m.urgent
 	return d

@@ -148,7 +148,7 @@ func (m *Manager) handleNotice(msg message) error {
 	ref := fsm.ShardRef{Bot: msg.Bot, Shard: msg.Shard}
 	switch msg.Kind {
 	case msgCrashed:
-		m.crashes.addRun(crashedRun{label: msg.Run, node: msg.Node.ID})
+		m.crashes.addRun(crashedRun{label: msg.Run, node: msg.Node.ID, announced: m.o.Wall()})
 		return nil
 	case msgPrepared:
 		return m.lead.updateAndPlan(func(l *protocol.Leader) error {

@@ -45,6 +45,8 @@ type Lanes struct {
 	Harmless func(bot, handler string) bool
 	// Linked reports whether another node's process is known to be alive. Nil means never.
 	Linked func(process fsm.NodeRef) bool
+	// CrashNamedSince reports whether a crash's output has named its run since an entry was read. Nil means never.
+	CrashNamedSince func(e *fsm.Entry) bool
 
 	generation uint64
 

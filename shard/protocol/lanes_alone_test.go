@@ -167,6 +167,15 @@ func TestLanesCountOnlyProcessesThatMayHaveDied(t *testing.T) {
 	}
 }
 
+func TestLanesLeaveNamedCrashesToTheirOutput(t *testing.T) {
+	l := NewLanes(laneSelf)
+	l.CrashNamedSince = func(*fsm.Entry) bool { return true }
+	endless := altered(killer(2), func(e *fsm.Entry) { e.Deaths = MaxExcusedDeaths + 1 })
+	l.Apply(fsm.Changes{Added: []*fsm.Entry{killer(1), endless}})
+	l.Passed(expectStart(t, l, 1, "1")["1"])
+	recorded(t, l, 1, 2)
+}
+
 // Others wait for one suspect at a time, not for all that a death has left.
 func TestLanesRunOthersBetweenSuspects(t *testing.T) {
 	l := NewLanes(laneSelf)

@@ -21,7 +21,13 @@ func (l *Lanes) isSuspect(j *job) bool {
 	if j.entry.Alone {
 		return true
 	}
-	return l.deaths(j) >= l.suspectThreshold() && !l.harmless(j)
+	return l.deaths(j) >= l.suspectThreshold() && !l.harmless(j) && !l.deathsAreExplained(j)
+}
+
+// deathsAreExplained reports whether an entry has lived through crashes that name their runs. Those runs are given up
+// one by one, and counting deaths could only blame a wrong one.
+func (l *Lanes) deathsAreExplained(j *job) bool {
+	return j.entry.Deaths <= MaxExcusedDeaths && l.CrashNamedSince != nil && l.CrashNamedSince(j.entry)
 }
 
 // suspectThreshold returns the number of deaths that makes an entry a suspect. If nodes die for another reason, such

@@ -153,6 +153,13 @@ func (s *supervised) answers(command sim.ID) (texts []string) {
 
 func (s *supervised) innocentsAreDone() {
 	s.T.Helper()
+	defer func() {
+		for _, record := range s.Sim.Ledger().Interactions() {
+			if !record.Acked {
+				s.T.Logf("/%s of %s got no first answer in time", record.Name, record.At.Format(time.StampMilli))
+			}
+		}
+	}()
 	for i, id := range s.innocents {
 		wait.For(s.T, fmt.Sprintf("/work %d of %d is answered", i+1, len(s.innocents)), func() error {
 			return wait.That(slices.Equal(s.answers(id), []string{"done"}), "its answers are %q", s.answers(id))
@@ -217,6 +224,24 @@ func TestCommandThatCrashesItsProcess(t *testing.T) {
 				t.Errorf("%d dead letters", n)
 			}
 		})
+	}
+}
+
+// Each crash names only one of the commands, so the others have to wait for each restart.
+func TestSeveralCrashingCommandsAtOnce(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a long form")
+	}
+	t.Parallel()
+	s := newSupervised(t, 3)
+	s.work()
+	uses := []sim.ID{s.use("deferred"), s.use("deferred"), s.use("deferred")}
+	for _, id := range uses {
+		s.runUntil("its user is told", func() bool { return strings.HasPrefix(strings.Join(s.answers(id), ""), usualError) })
+	}
+	s.innocentsAreDone()
+	if s.deaths > len(uses) || s.mostDown > 1 {
+		t.Errorf("%d deaths, and %d nodes were down at once", s.deaths, s.mostDown)
 	}
 }
 
