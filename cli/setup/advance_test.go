@@ -47,10 +47,10 @@ func TestTheStepsBeforeAndAfterAMove(t *testing.T) {
 		"too much data": {
 			"", []change{runs, func(f *facts) { f.bot.files[0].size = fileset.MaxBytes + 1 }}, "exceed the limit",
 		},
-		"a later fetch":       {"a", []change{from("."), remembered(".", false), named("data")}, "fetch backup verify"},
-		"it is repeated":      {"a", []change{from("."), remembered(".", false), named("data", "data")}, "backup verify"},
-		"it lacks --from":     {"a", []change{remembered("old:bot", false), named("data")}, "--from old:bot --files"},
-		"it has a wrong path": {"a", []change{from("."), named("typo")}, "has no typo"},
+		"a later fetch":   {"a", []change{from("."), remembered(".", false), named("data")}, "fetch backup verify"},
+		"a repeat":        {"a", []change{from("."), remembered(".", false), named("data", "data")}, "backup verify"},
+		"it lacks --from": {"a", []change{remembered("old:bot", false), named("data")}, "--from old:bot --files"},
+		"a wrong path":    {"a", []change{from("."), named("typo")}, "has no typo"},
 	} {
 		f := world(tt.members, "a")
 		f.bot.packed = &pack.Packed{}

@@ -102,7 +102,7 @@ func archiveName(version, arch string) string {
 	return "botnode_" + number + "_linux_" + arch + ".tar.gz"
 }
 
-// find looks for this program's version for a processor: at --binary; else it is this program itself, if that is static;
+// find looks for this program's version for a processor: at --binary; else it is this program itself, if static;
 // else it is beside this program, or can be built from the source that this program was built from.
 func (b *binaries) find(arch, version string) binarySource {
 	s := binarySource{build: ownBuild(version), arch: arch}
@@ -146,7 +146,8 @@ func isStatic(program string) bool {
 func (r *run) getStatic(ctx context.Context, s step) error {
 	err := r.getBinary(ctx, s)
 	if err != nil && s.binary.fallback != "" && ctx.Err() == nil {
-		r.printf("note: %v\nthe hosts get this program instead, which needs a C library as new as this computer's\n", err)
+		r.printf("note: %v\n", err)
+		r.printf("the hosts get this program instead, which needs a C library as new as this computer's\n")
 		r.binaries.read[*s.binary], err = os.ReadFile(s.binary.fallback)
 	}
 	return err

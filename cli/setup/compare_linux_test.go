@@ -36,8 +36,9 @@ func TestEachFileIsTakenOrNamed(t *testing.T) {
 		files := map[string]string{"bot.js": "code"}
 		for word := range strings.FieldsSeq(words) {
 			name, text, _ := strings.Cut(word, "=")
+			text = strings.NewReplacer(`\r`, "\r", `\n`, "\n").Replace(text)
 			for i := range manyFiles {
-				files[strings.ReplaceAll(name, "#", fmt.Sprint(i))] = strings.NewReplacer(`\r`, "\r", `\n`, "\n").Replace(text)
+				files[strings.ReplaceAll(name, "#", fmt.Sprint(i))] = text
 			}
 		}
 		return files
@@ -105,7 +106,8 @@ func TestOnlyAStaticProgramIsSentAsItIs(t *testing.T) {
 		return
 	}
 	built, err := buildIn(t.Context(), folderWith(t, map[string]string{
-		"go.mod": "module " + module + "\n", "cmd/botnode/main.go": "package main\nimport _ \"os/user\"\nfunc main() {}\n",
+		"go.mod":              "module " + module + "\n",
+		"cmd/botnode/main.go": "package main\nimport _ \"os/user\"\nfunc main() {}\n",
 	}), runtime.GOARCH)
 	b.self = filepath.Join(folderWith(t, map[string]string{"botnode": string(built)}), "botnode")
 	if s := b.find(runtime.GOARCH, "1.2.3"); err != nil || !s.isOwn {

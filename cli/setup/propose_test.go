@@ -24,7 +24,8 @@ func TestWhatCodeWritesIsProposedUnlessItIsATest(t *testing.T) {
 		if want {
 			paths = []string{"a.db", "channel-lock.json", "entries.json"}
 		}
-		if got := proposeData([]fileInfo{{name: name}, {name: "entries.json"}}, fileset.Set{}.With(code), nil); !slices.Equal(got, paths) {
+		files := []fileInfo{{name: name}, {name: "entries.json"}}
+		if got := proposeData(files, fileset.Set{}.With(code), nil); !slices.Equal(got, paths) {
 			t.Errorf("%s: got %q, want %q", name, got, paths)
 		}
 	}

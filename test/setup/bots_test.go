@@ -80,8 +80,8 @@ func TestTwoBotsShareThreeMachines(t *testing.T) {
 	jsSite.startUnderPM2(withEcosystem)
 
 	line := jsSite.firstSetup("--from root@a:" + pm2Folder + " " + three + pm2Command)
-	jsSite.follow(jsSite.run(1, line, "the bot still runs on root@a under pm2"), "a")
-	jsSite.run(0, line, "port 7101")
+	jsSite.follow(jsSite.run(1, line, "the bot still runs on root@a under pm2", "port 7101"), "a")
+	jsSite.run(0, line)
 	jsSite.counts()
 	js := hosted{jsSite.startStream(), firstPlace}
 	js.isUndisturbedBy("the other's setup", func() { pySite.run(0, pySite.firstSetup(three+python), "port 7102") })

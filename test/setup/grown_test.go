@@ -32,7 +32,8 @@ func (s *site) withGrownBot(mebibytes, users int) *site {
 	must(s.t, os.CopyFS(a.Path(oldFolder), os.DirFS(s.dir)))
 	must(s.t, os.CopyFS(a.Path("/srv/simulated"), os.DirFS("testdata/simulated")))
 	s.on(a, inOldFolder+fmt.Sprintf(`echo '{"token": %q, "greeting": %q}' >config.json; mkdir data users uploads logs
-		echo picture >uploads/a.png; echo old | tee logs/1.txt >logs/2.txt; python3 tool.py fill %d %d; chown -R guest: .`,
+		echo picture >uploads/a.png; echo old | tee logs/1.txt >logs/2.txt
+		python3 tool.py fill %d %d; chown -R guest: .`,
 		s.discord.Token(), greeting, mebibytes, users))
 	s.oldBotAnswers(func() { s.as("guest@a", inOldFolder+startOldBot+" && pm2 save") })
 	s.on(a, "rm -r /srv/simulated") // PYTHONPATH comes along, and would lead the bot past its node
@@ -67,7 +68,8 @@ func TestTheOldBotRunsUntilAllIsInstalled(t *testing.T) {
 	needsPM2(t)
 	s := newSite(t, 3).withGrownBot(1, 30)
 	line := strings.Replace(s.firstSetup(fromOldFolder+"--build 'test -f config.json' "+three), " --yes", "", 1)
-	setup := s.begin(`(echo y; until [ -e ~/stopped ]; do sleep 0.1; done; echo y) | script -qefc "` + line + `" /dev/null`)
+	const user = "(echo y; until [ -e ~/stopped ]; do sleep 0.1; done; echo y)"
+	setup := s.begin(user + ` | script -qefc "` + line + `" /dev/null`)
 	const request = "Now stop the old bot"
 	wait.Within(t, "the end of the installs", runTimeout, func() error {
 		return wait.That(setup.Logged(request) || setup.Logged("hint:"), "%s", setup.Log())
@@ -85,7 +87,8 @@ func TestTheOldBotRunsUntilAllIsInstalled(t *testing.T) {
 	s.run(0, "touch ~/stopped")
 	out := s.ends(setup, 0, "users (30 files): ", "logs (2 files): 8 B", "another version of config.json")
 	t.Logf("setup has ended %v after the old bot", time.Since(stopped))
-	if _, rest, _ := strings.Cut(out, request); strings.Contains(rest, "deploy this") || strings.Contains(rest, "join ") {
+	_, rest, _ := strings.Cut(out, request)
+	if strings.Contains(rest, "deploy this") || strings.Contains(rest, "join ") {
 		t.Error("more than the copy and the start has followed the stop")
 	}
 	s.hasTheOldData()
