@@ -86,6 +86,9 @@ func TestScriptsAndPagesFitUsersOfSetup(t *testing.T) {
 				t.Fatal(err)
 			}
 			for line := range strings.Lines(string(text)) {
+				if pattern == "README.md" && strings.HasPrefix(line, "botnode join --http http://127.0.0.1:") {
+					continue // the quick start joins nodes on one computer by hand
+				}
 				if overriddenFlag.MatchString(line) || joinCommand.MatchString(line) && !strings.Contains(line, "botnode setup") {
 					t.Errorf("%s: %s", path, line)
 				}
