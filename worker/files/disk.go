@@ -81,13 +81,23 @@ func walk(at, path string, visit func(path string, info fs.FileInfo) error) erro
 	if err != nil || !info.IsDir() {
 		return err
 	}
-	entries, err := os.ReadDir(at)
-	for _, e := range entries {
-		if err == nil && !isIgnored(e.Name()) {
-			err = walk(at+"/"+e.Name(), path+"/"+e.Name(), visit)
+	names, err := namesIn(at)
+	for _, name := range names {
+		if err == nil && !isIgnored(name) {
+			err = walk(at+"/"+name, path+"/"+name, visit)
 		}
 	}
 	return unlessMissing(err)
+}
+
+// namesIn lists a folder. Unlike os.ReadDir it doesn't sort, which takes long with many files.
+func namesIn(at string) ([]string, error) {
+	dir, err := os.Open(at + "/") // the slash refuses a pipe that has just replaced the folder
+	if err != nil {
+		return nil, err
+	}
+	defer dir.Close()
+	return dir.Readdirnames(0)
 }
 
 // load reads a file, a folder or a link that walk has visited. form may be nil. The result shares memory with the

@@ -11,19 +11,24 @@ import (
 // It is called before they are read, so that they take no memory then.
 func (c *cut) checkLimits(found listing, deleted fileset.Changes) error {
 	size := c.set.Size()
-	count := c.set.Len() - len(deleted)
+	count := c.set.Len() - len(deleted) + len(found)
 	for path := range deleted {
 		size -= c.set.Contents(path).Size()
 	}
 	for path, info := range found {
 		size += c.forms.sizeOf(path, info)
+	}
+	fits := func() bool { return size <= fileset.MaxBytes && count <= fileset.MaxFiles }
+	for path := range found {
+		if fits() { // most sets fit even with both versions of each file, which spares the search for the old ones
+			break
+		}
 		if old := c.set.Get(path); old != nil {
 			size -= old.Size()
-		} else {
-			count++
+			count--
 		}
 	}
-	if size <= fileset.MaxBytes && count <= fileset.MaxFiles {
+	if fits() {
 		return nil
 	}
 	return c.tooLarge(found, deleted)

@@ -29,7 +29,7 @@ func (f *folder) repair(killed bool) (failure error) {
 	defer a.report()
 	for whole := range f.own().All() { // the committed files within this node's --files
 		// Only JSON, other documents, and files that were seen being rewritten can be recognised as half written.
-		if !beginsAsJSON(whole.Contents) && !isDocument(whole.Path) && f.rewrites.open[whole.Path] == nil {
+		if !isDocument(whole.Path) && !beginsAsJSON(whole.Contents) && f.rewrites.open[whole.Path] == nil {
 			continue
 		}
 		at := f.location(whole.Path)

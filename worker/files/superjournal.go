@@ -122,17 +122,19 @@ func (c *cut) hasFileNamed(name string, paths dirty, found listing) bool {
 func (f *folder) detachMovedJournals(roots ...*root) error {
 	var journals []string
 	supers := map[string]string{} // their locations, by their names
-	visit := func(path string, info fs.FileInfo) error {
-		if isSuperJournal(path) {
-			supers[filepath.Base(path)] = f.location(path)
-		} else if info.Mode().IsRegular() && strings.HasSuffix(path, "-journal") {
-			journals = append(journals, f.location(path))
+	visit := func(at string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil: // the first cut reports what can't be read
+		case isSuperJournal(entry.Name()):
+			supers[entry.Name()] = at
+		case entry.Type().IsRegular() && strings.HasSuffix(at, "-journal"):
+			journals = append(journals, at)
 		}
 		return nil
 	}
 	for _, r := range roots {
 		for _, path := range withJournals(r.path) {
-			_ = f.walk(path, visit) // the first cut reports what can't be read
+			_ = filepath.WalkDir(f.location(path), visit) // unlike walk, it makes no system call for each file
 		}
 	}
 	for _, at := range journals {

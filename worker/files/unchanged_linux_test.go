@@ -1,6 +1,7 @@
 package files
 
 import (
+	"fmt"
 	"os"
 	"slices"
 	"testing"
@@ -51,5 +52,17 @@ func TestStampsOfRecentChangesProveNothing(t *testing.T) {
 		if got := (stamp{ctime: now.Add(-age).UnixNano()}).showsChangesAfter(now); got != want {
 			t.Errorf("a change %v ago: %t", age, got)
 		}
+	}
+}
+
+func BenchmarkRestartWithManyFiles(b *testing.B) {
+	files := texts{}
+	for i := range 20_000 {
+		files[fmt.Sprintf("data/users/%d.json", i)] = fmt.Sprintf(`{"id":%d}`, i)
+	}
+	n, r := running(b, files)
+	for b.Loop() {
+		r.Close(b.Context(), true)
+		r = n.start("")
 	}
 }

@@ -7,12 +7,14 @@ import (
 	"slices"
 )
 
-// ceiling returns the highest percentage for a live heap of which some bytes are blocks. It lets only the rest double.
+// ceiling returns the highest percentage for a live heap of which some bytes are blocks. Only the rest gets room to
+// grow, and the less, the more of the heap the blocks take.
 func ceiling(live, blocks uint64) int {
 	if blocks < slack || live == 0 { // any program has a few objects of that size
 		return most
 	}
-	room := max(live-min(blocks, live), 2*slack)
+	rest := float64(live - min(blocks, live))
+	room := max(uint64(rest*rest/float64(live)), 2*slack)
 	return min(max(int(most*room/live), least), most)
 }
 
