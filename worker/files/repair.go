@@ -35,7 +35,10 @@ func (f *folder) repair(killed bool) (failure error) {
 		at := f.location(whole.Path)
 		info, err := os.Lstat(at)
 		// The kinds above fileset.Executable are folders and links.
-		if err != nil || !info.Mode().IsRegular() || whole.Kind > fileset.Executable || f.o.known.isOnDisk(whole, info) {
+		if err != nil || !info.Mode().IsRegular() || whole.Kind > fileset.Executable {
+			continue
+		}
+		if f.o.known.isOnDisk(whole, info) {
 			continue
 		}
 		now, err := load(at, whole.Path, info, nil, whole.Contents)
