@@ -102,7 +102,7 @@ func TestHelpShowsWhatIsNeededEveryDay(t *testing.T) {
 		{"", false, `doing:\n  status `, `\n  reshard `},
 		{"start --help", false, `(?s)-- node bot.js.*--accept-deploys .*start --help-all`, `--hold-rules`},
 		{"help start", false, `--files `, `--hold-rules`},
-		{"--help", true, `(?s)commands:\n  deploy +Own\n.*\n  start .*\n  kv `, `\n  (rollback|files|reshard) `},
+		{"--help", true, `(?s)commands:\n  deploy +Own\n.*\n  start .*\n  rollback .*\n  kv `, `\n  (exec|files|reshard) `},
 		{"start --help", true, `mybot start --bootstrap\n`, `--accept-deploys|bot\.js`},
 	} {
 		var out strings.Builder
