@@ -28,6 +28,8 @@ var badValues = map[string][]string{
 	"worker_load_timeout": {"-1s"}, "worker_quiet_timeout": {"2"}, "worker_pace": {"maybe"},
 	"worker_replay":     {"some"},
 	"standby_stateless": {"maybe"}, "worker_canary": {"-1s"},
+	"deployed_as":  {"two words"},
+	"secret_env":   {"KEY=value"},
 	"cluster_name": {strings.Repeat("x", 65), `"a\tb"`},
 	"pause_routes": {"maybe"}, "require_intents": {"maybe"},
 	"logs_keep": {"1", "-1h"}, "logs_size": {"-1"},

@@ -50,6 +50,12 @@ func everydayOf(o *Options) everyday {
 	e := workerEveryday
 	if len(o.Programs) > 0 {
 		e = authorEveryday
+		e.commands = slices.Clone(e.commands)
+		// An author's command stays among his own, even if it has the name of a built-in one. Bot.Run adds dev.
+		isAuthors := func(name string) bool { return name != "dev" && o.hasExtra(name) }
+		for i, g := range e.commands {
+			e.commands[i].names = slices.DeleteFunc(slices.Clone(g.names), isAuthors)
+		}
 	}
 	e.extra = o.Extra
 	return e

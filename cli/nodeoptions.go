@@ -40,8 +40,14 @@ func (a *starter) nodeOptions(fs *pflag.FlagSet) (node.Options, error) {
 		},
 	}
 	for _, name := range list(fs, "secret-env") {
+		if strings.Contains(name, "=") { // the error doesn't quote it, since it has the secret
+			return o, usagef("--secret-env takes the names of variables, without their values")
+		}
 		value, _ := a.env(name)
 		o.Variables = append(o.Variables, name+"="+value)
+	}
+	if strings.ContainsFunc(text(fs, "deployed-as"), unicode.IsSpace) {
+		return o, usagef("--deployed-as must be one word")
 	}
 	if len(o.ClusterName) > maxClusterName || strings.ContainsFunc(o.ClusterName, unicode.IsControl) {
 		return o, usagef("--cluster-name must be a single line of at most %d bytes", maxClusterName)
