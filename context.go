@@ -24,6 +24,7 @@ import (
 	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/internal/events/jsonscan"
 	"github.com/botnode/botnode/internal/events/origin"
+	"github.com/botnode/botnode/internal/hosts/journald"
 	"github.com/botnode/botnode/shard"
 )
 
@@ -185,7 +186,7 @@ func (c *Context) Logger() *slog.Logger {
 	if c.command != "" {
 		fields = append(fields, zap.String("command", c.command))
 	}
-	return slog.New(zapslog.NewHandler(c.rt.log().With(fields...).Core(), zapslog.WithName(programLogger)))
+	return slog.New(zapslog.NewHandler(c.rt.log().With(fields...).Core(), zapslog.WithName(journald.ProgramLogger)))
 }
 
 // Position returns the event's position in the bot's journal.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/author/jobs"
+	"github.com/botnode/botnode/internal/hosts/journald"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/shard"
 )
@@ -42,7 +43,7 @@ func (t *Task) Cache() *Cache { return t.bot.Cache() }
 
 // Logger returns the node's logger, with a field for the bot.
 func (t *Task) Logger() *slog.Logger {
-	return slog.New(zapslog.NewHandler(t.bot.rt.Load().log().Core(), zapslog.WithName(programLogger)))
+	return slog.New(zapslog.NewHandler(t.bot.rt.Load().log().Core(), zapslog.WithName(journald.ProgramLogger)))
 }
 
 // Fence returns the fencing token of the task's lock, 0 without a lock. If two tasks
@@ -241,6 +242,3 @@ func (rt *runtime) finish(ctx context.Context) {
 	}
 	rt.jobs.Finish(ctx, hooks)
 }
-
-// programLogger names the logger of the bot's own lines, by which `botnode logs` tells them from the node's.
-const programLogger = "program"

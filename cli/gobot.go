@@ -21,8 +21,8 @@ import (
 
 // This file has what the commands for workers do for a bot of the Go framework, which is its nodes' binary.
 
-// asideTimeout bounds a question to a node whose answer a command can do without.
-const asideTimeout = 3 * time.Second
+// optionalReadTimeout bounds a question to a node whose answer a command can do without.
+const optionalReadTimeout = 3 * time.Second
 
 // goCommands are the commands that work in the folder of a bot in Go, if setup has installed it.
 var goCommands = map[string]func(*goCall, context.Context) error{
@@ -78,7 +78,7 @@ func (a *caller) targetsGoBot(ctx context.Context, client *api.Client) bool {
 	if a.target.botFolder != "" || a.isForSetup {
 		return a.target.inGo
 	}
-	ctx, cancel := context.WithTimeout(ctx, asideTimeout)
+	ctx, cancel := context.WithTimeout(ctx, optionalReadTimeout)
 	defer cancel()
 	program, _ := client.Program(ctx) // the command itself reports a node that doesn't answer
 	return program.InGo
@@ -250,7 +250,7 @@ func (c *goCall) listEnv(ctx context.Context) error {
 
 // plainNames returns the names of `botnode env plain`, or none if no node answers.
 func plainNames(ctx context.Context, client *api.Client) []string {
-	ctx, cancel := context.WithTimeout(ctx, asideTimeout)
+	ctx, cancel := context.WithTimeout(ctx, optionalReadTimeout)
 	defer cancel()
 	env, _ := client.Env(ctx)
 	return env.Plain

@@ -3,7 +3,6 @@ package setup
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -36,7 +35,8 @@ func (f *facts) mayBeOnline() bool {
 
 // finishesMove reports whether the bot is to be started after a run that has worked in advance.
 func (f *facts) finishesMove() bool {
-	return f.bringsData() && !f.worksInAdvance() && (f.hasNoShards() || f.isStoppedForMove())
+	waitsForStart := f.hasNoShards() || f.isStoppedForMove()
+	return f.bringsData() && !f.worksInAdvance() && waitsForStart
 }
 
 // worksInAdvance reports whether the plan ends before the bot's start, because the old bot is running.
@@ -80,7 +80,7 @@ func (f *facts) sumOfDeploy(releaseID uint64) string {
 		releaseID, b.packed.Set.With(noCode).Sum(), f.request.Command, f.request.Install, b.build,
 		f.request.from(), b.named, b.leave,
 	})
-	return fmt.Sprintf("%x", sha256.Sum256(inputs))
+	return sumOf(inputs)
 }
 
 // pathsInAdvance returns the paths that are replicated before the data comes. A file that is in the release stays there

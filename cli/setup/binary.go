@@ -141,10 +141,10 @@ func isStatic(program string) bool {
 	return !slices.ContainsFunc(file.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP })
 }
 
-// getStatic is the step that gets a binary. If no static one can be had, the hosts may well run this program, and the
+// getBinary is the step that gets a binary. If no static one can be had, the hosts may well run this program, and the
 // install finds out whether they do.
-func (r *run) getStatic(ctx context.Context, s step) error {
-	err := r.getBinary(ctx, s)
+func (r *run) getBinary(ctx context.Context, s step) error {
+	_, err := r.binaries.get(ctx, s.binary)
 	if err != nil && s.binary.fallback != "" && ctx.Err() == nil {
 		r.printf("note: %v\n", err)
 		r.printf("the hosts get this program instead, which needs a C library as new as this computer's\n")

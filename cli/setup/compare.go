@@ -3,8 +3,6 @@ package setup
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
-	"fmt"
 	"path"
 	"slices"
 	"strings"
@@ -71,8 +69,7 @@ func compare(ctx context.Context, from source, release fileset.Set, leave []stri
 
 // hasSum ignores the line ends that git gives to a checkout on Windows.
 func hasSum(contents []byte, sum string) bool {
-	fits := func(b []byte) bool { return fmt.Sprintf("%x", sha256.Sum256(b)) == sum }
-	return fits(contents) || fits(bytes.ReplaceAll(contents, []byte("\r\n"), []byte("\n")))
+	return sumOf(contents) == sum || sumOf(bytes.ReplaceAll(contents, []byte("\r\n"), []byte("\n"))) == sum
 }
 
 // dependenciesAmong returns the paths that each machine makes for itself, a node's data directory among them.

@@ -28,7 +28,8 @@ const (
 
 // recognizeGo decides whether the bot is one of the Go framework, and refuses the flags that are only for workers.
 func (r *run) recognizeGo() error {
-	r.inGo = r.file.InGo || len(r.Command) == 0 && len(r.file.Command) == 0 && usesFramework(r.Dir)
+	hasCommand := len(r.Command) > 0 || len(r.file.Command) > 0
+	r.inGo = r.file.InGo || (!hasCommand && usesFramework(r.Dir))
 	switch {
 	case !r.inGo:
 		return nil

@@ -35,7 +35,7 @@ func hintJournal(machines ...*machine) string {
 
 func (r *run) take(ctx context.Context, s step) error {
 	actions := map[action]func(context.Context, step) error{
-		getBinary: r.getStatic, startNode: r.install, install: r.install, create: r.create,
+		getBinary: r.getBinary, startNode: r.install, install: r.install, create: r.create,
 		dropNode: r.dropNode, join: r.join, leave: r.leave, retire: r.retire, restart: r.restart,
 		storeToken: r.storeToken, restore: r.restore, remember: r.remember,
 		bringData: r.bringData, deployCode: r.deploy, deployCommand: r.deployCommand,
@@ -44,11 +44,6 @@ func (r *run) take(ctx context.Context, s step) error {
 		stopBot: r.stopBot, export: r.export, turnOff: r.turnOff, uninstall: r.uninstall, forget: r.forget,
 	}
 	return actions[s.action](ctx, s)
-}
-
-func (r *run) getBinary(ctx context.Context, s step) error {
-	_, err := r.binaries.get(ctx, s.binary)
-	return err
 }
 
 // install puts a node's files on its host, starts the node anew, and waits until it answers.

@@ -34,7 +34,8 @@ func (r *run) verify(ctx context.Context, s step) error {
 	if err == nil {
 		err = r.awaitSpares(ctx, s.via) // a node that had just joined may have begun its install only now
 	}
-	if err == nil && !r.inGo && (restored || workerIn(&st).RecentCrashes > 0) {
+	mayCrashSoon := restored || workerIn(&st).RecentCrashes > 0
+	if err == nil && !r.inGo && mayCrashSoon {
 		err = watchForCrash(ctx, client, workerIn(&st).Crashes)
 	}
 	for _, p := range lastingProblems(ctx, client, &st) {

@@ -22,7 +22,7 @@ import (
 )
 
 const (
-	restartSec     = time.Second // RestartSec of botnode.service
+	restartDelay   = time.Second // RestartSec of botnode.service
 	commandEvery   = 200 * time.Millisecond
 	innocentTakes  = 3 * commandEvery // so that each crash interrupts some
 	secretPassword = "correct-horse-battery"
@@ -121,7 +121,7 @@ func (s *supervised) runUntil(what string, done func() bool) {
 		}
 		for id, n := range s.Nodes {
 			since, isDown := s.downSince[id]
-			if isDown && time.Since(since) >= restartSec {
+			if isDown && time.Since(since) >= restartDelay {
 				delete(s.downSince, id)
 				s.Launch(n)
 			} else if !isDown && !n.Proc.Alive() {

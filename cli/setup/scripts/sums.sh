@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # Prints "SHA256  ./PATH" for the files of the folder $1 that standard input names, each followed by a NUL.
 cd -- "$1" || exit 1
 command -v sha256sum >/dev/null || {

@@ -38,8 +38,8 @@ var kindsOfSystemd = map[string]Kind{
 	"fe6faa94e7774663a0da52717891d8ef": Crash, // it was out of memory
 }
 
-// programLogger is the name of the logger that handlers and tasks get.
-const programLogger = "program"
+// ProgramLogger is the name of the logger that handlers and tasks get.
+const ProgramLogger = "program"
 
 // parse reads a line of `journalctl --output json`. ok is false for the node's lines below the level warn, and for
 // those of systemd that tell of no start or end.
@@ -87,7 +87,7 @@ func (e *Entry) readNodeLine() bool {
 		}
 	}
 	e.Text = strings.Join(words, " ")
-	if head.Logger == programLogger {
+	if head.Logger == ProgramLogger {
 		e.Kind = Logged
 		return true
 	}
