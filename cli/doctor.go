@@ -108,7 +108,9 @@ func (d *doctor) examine(ctx context.Context, client *api.Client) error {
 		return err
 	}
 	d.ok("reachable", "node %s answers at %s", st.ID, d.a.target)
-	if st.Version == d.a.version {
+	if d.a.target.inGo { // a build has no name that a command could share
+		d.ok("version", "the node runs build %s", st.Version)
+	} else if st.Version == d.a.version {
 		d.ok("version", "the node runs the same version as this command, %s", orDash(st.Version))
 	} else {
 		d.fail("version", "use the same botnode version as the node; during an upgrade, a difference is expected",

@@ -40,6 +40,9 @@ func OpenGoBot(ctx context.Context, file *project.File, secrets *project.Secrets
 	f.askMachines(func(m *machine) error {
 		m.id = nodeName(m.host)
 		said, err := output(ctx, m.host, ssh.Script{Text: m.script("node"), Root: true})
+		if errors.Is(err, ssh.ErrUnreachable) {
+			return fmt.Errorf("%w: %w", errs.ErrUnreachable, err)
+		}
 		if err := cmp.Or(err, m.read(said)); err != nil {
 			return err
 		}

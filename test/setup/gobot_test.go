@@ -137,7 +137,8 @@ func TestEverydayCommandsOfAGoBot(t *testing.T) {
 	s.run(0, "botnode releases", "unfinished")
 	s.run(0, "botnode deploy", "all nodes run build", "saved a backup")
 	s.runs("reading", greeting)
-	if got := s.answerTo(s.discord.Say(sim.Say{Guild: s.discord.GuildIDs()[0], Content: "!ping"})); got != "pong" {
+	ping := sim.Say{Guild: s.discord.GuildIDs()[1], Content: "!ping"} // in the first guild, any count passes for an answer
+	if got := s.answerTo(s.discord.Say(ping)); got != "pong" {
 		t.Errorf("with the new intent, the bot answers %q", got)
 	}
 

@@ -60,8 +60,12 @@ func parse(line []byte) (e Entry, ok bool) {
 		_ = json.Unmarshal(record.Message, &raw)
 		e.Text = string(raw)
 	}
+	e.Text = strings.TrimSuffix(e.Text, "\n") // a logger that writes to the journal's socket leaves it there
 	if e.PID == 1 {
 		e.Kind, ok = kindsOfSystemd[record.MessageID]
+		if e.Kind == Stop { // systemd's text already names the next build
+			e.Text = "Stopped."
+		}
 		return e, ok
 	}
 	ok = e.readNodeLine()

@@ -25,6 +25,8 @@ func TestParse(t *testing.T) {
 		{`"_PID":"1","MESSAGE":"exited","MESSAGE_ID":"98e322203f7a4ed290d09fe03c09fe15"`, Crash, "exited"},
 		{`"_PID":"7","MESSAGE":"exited","MESSAGE_ID":"98e322203f7a4ed290d09fe03c09fe15"`, Printed, "exited"},
 		{`"_PID":"1","MESSAGE":"Scheduled restart job"`, "", ""},
+		{`"_PID":"7","MESSAGE":"hello\n"`, Printed, "hello"},
+		{`"_PID":"1","MESSAGE":"Stopped build 2.","MESSAGE_ID":"9d1aaa27d60140bd96365438aad20286"`, Stop, "Stopped."},
 		{`"_PID":`, "", ""},
 	} {
 		e, ok := parse([]byte(`{"__REALTIME_TIMESTAMP":"1500000",` + tt.fields + `}`))
