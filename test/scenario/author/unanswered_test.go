@@ -100,6 +100,11 @@ func TestFailedCommandsAreNamedAndOver(t *testing.T) {
 
 		c.newBot = clumsyBot
 		c.restart("joe")
+		time.Sleep(interactions.TokenWindow - 2*time.Minute)
+		if len(c.deadLetters()) != 1 {
+			t.Error("the dead letter is dropped while a retry could still answer a deferral")
+		}
+		time.Sleep(2 * time.Minute)
 		wait.Until(t, "a program without use for it drops it", func() bool { return len(c.deadLetters()) == 0 })
 	})
 }
