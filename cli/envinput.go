@@ -8,10 +8,10 @@ import (
 	"unicode/utf8"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/cli/setup"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/input/envfile"
 	"github.com/botnode/botnode/internal/input/textfile"
-	"github.com/botnode/botnode/worker/link"
 )
 
 // This file reads what the commands of `botnode env` are to change: from their arguments, a prompt, standard input or
@@ -87,7 +87,7 @@ func (a envCommands) readImport(_ context.Context, args []string) (change api.En
 		return change, usagef("%s, %w", source, err)
 	}
 	for _, name := range slices.Sorted(maps.Keys(change.Set)) {
-		if isForBotnode(name) {
+		if setup.IsNodeVariable(name) {
 			a.warnf("%s is left out, since it is for botnode itself; `botnode bot-token set` stores the bot's token\n",
 				visible(name))
 			delete(change.Set, name)
@@ -97,10 +97,6 @@ func (a envCommands) readImport(_ context.Context, args []string) (change api.En
 		return change, usagef("%s has no variables for the bot; expected lines of the form NAME=value", source)
 	}
 	return change, checkValues(change.Set)
-}
-
-func isForBotnode(name string) bool {
-	return name == link.EnvToken || strings.HasPrefix(strings.ToUpper(name), "BOTNODE_")
 }
 
 // readEnvFile reads the file that the arguments name, or else standard input. source names it for errors.

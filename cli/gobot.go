@@ -168,7 +168,7 @@ func (c *goCall) noteUnsentVariables(have []string) {
 	file, _ := envfile.Read(filepath.Join(c.target.botFolder, envFile)) // it is only read for a note
 	values, _ := file.Values()
 	maps.DeleteFunc(values, func(name, value string) bool {
-		return isForBotnode(name) || value == "" || slices.Contains(have, name+"="+value)
+		return setup.IsNodeVariable(name) || value == "" || slices.Contains(have, name+"="+value)
 	})
 	if len(values) > 0 {
 		c.progress.printf("note: a deploy doesn't send .env, where %s differs from the bot's variables; "+
@@ -237,7 +237,7 @@ func (c *goCall) listEnv(ctx context.Context) error {
 	}
 	defer bot.Close()
 	env := api.Env{Bot: DefaultBot, Variables: []api.EnvVariable{}, Plain: plainNames(ctx, c.client)}
-	for _, pair := range slices.Sorted(slices.Values(bot.Variables())) {
+	for _, pair := range bot.Variables() {
 		name, _, _ := strings.Cut(pair, "=")
 		env.Variables = append(env.Variables, api.EnvVariable{Name: name})
 	}

@@ -14,7 +14,13 @@ import (
 
 // This file is for the user who types `botnode start` after `botnode stop`, as he would with pm2.
 
-const hintStartMeansResume = "`botnode resume` starts the project's bot again after `botnode stop`"
+// hintInsteadOfStart names the command that starts the bot of the working directory's project.
+func hintInsteadOfStart() string {
+	if file, err := project.Find("."); err == nil && file.InGo {
+		return "`botnode setup` starts the project's nodes that are down"
+	}
+	return "`botnode resume` starts the project's bot again after `botnode stop`"
+}
 
 // checkArgs is WorkerArgs. In a project's folder it also refuses a start that says nothing about a node.
 func (a *starter) checkArgs(cmd *cobra.Command, args []string) error {
@@ -25,7 +31,7 @@ func (a *starter) checkArgs(cmd *cobra.Command, args []string) error {
 	return errs.WithHint(
 		usagef("start runs a node on this computer, but this folder's bot has its own, which %s lists",
 			project.FileName),
-		hintStartMeansResume+"; to run a node here anyway, pass one of its flags, such as --data-dir")
+		hintInsteadOfStart()+"; to run a node here anyway, pass one of its flags, such as --data-dir")
 }
 
 // describesNode reports whether a flag, a variable or an earlier start shows that the user means to run a node.
@@ -49,7 +55,7 @@ func (c *startConfig) warnOfProject(log *zap.Logger) {
 	if _, err := os.Stat(c.node.DataDir); inProject && err != nil {
 		log.Warn("starting a new node on this computer, apart from the hosts in "+project.FileName+
 			"; a bot that runs in both places answers twice. If you didn't mean that, press Ctrl-C and delete "+
-			"the data directory: "+hintStartMeansResume,
+			"the data directory: "+hintInsteadOfStart(),
 			zap.String("code", "start_in_project"), zap.String("data_dir", c.node.DataDir))
 	}
 }

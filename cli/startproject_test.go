@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/botnode/botnode/internal/hosts/project"
+	"github.com/botnode/botnode/internal/hosts/ssh"
 	"github.com/botnode/botnode/internal/operator/errs"
 )
 
@@ -28,6 +29,19 @@ func TestStartInAProjectNamesResume(t *testing.T) {
 		if code != errs.ExitUsage || !strings.Contains(errOut.String(), "botnode resume") || len(files) != 1 {
 			t.Errorf("%s: exit code %d, files %v: %s", line, code, files, errOut.String())
 		}
+	}
+}
+
+func TestStartInAGoProjectNamesSetup(t *testing.T) {
+	t.Chdir(t.TempDir())
+	file := project.New(".")
+	file.InGo = true
+	file.Hosts = []ssh.Host{{Name: "a"}}
+	must(t, file.Save())
+	var errOut strings.Builder
+	Run(t.Context(), Options{Args: []string{"start"}, Stderr: &errOut, LookupEnv: env(nil)})
+	if hint := errOut.String(); !strings.Contains(hint, "botnode setup") || strings.Contains(hint, "resume") {
+		t.Error(hint)
 	}
 }
 

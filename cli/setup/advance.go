@@ -102,7 +102,7 @@ func (r *run) stayOffline(ctx context.Context, s step) error {
 // deployStopped has the nodes install the release without starting it.
 func (r *run) deployStopped(ctx context.Context, s step) error {
 	client := r.client(s.via)
-	if err := checkNeverServed(ctx, client); err != nil {
+	if err := r.checkNeverServed(ctx, client); err != nil {
 		return err
 	}
 	err := try(ctx, startWait, func(ctx context.Context) error { // a new node has yet to say that it has a worker

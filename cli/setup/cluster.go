@@ -108,15 +108,14 @@ func (r *run) readCluster(ctx context.Context, client *api.Client) (*cluster, er
 	token, tokenErr := client.BotToken(ctx)
 	tokens, tokensErr := client.AdminTokens(ctx)
 	config, configErr := readConfig(ctx, client)
-	if err := cmp.Or(releasesErr, tokenErr, tokensErr, configErr); err != nil {
+	ranInGo, ranErr := r.hasRunInGo(ctx, client)
+	if err := cmp.Or(releasesErr, tokenErr, tokensErr, configErr, ranErr); err != nil {
 		return nil, err
 	}
 	issued := func(text string) bool {
 		own, ok := trust.ParseAdminToken(text)
 		return ok && slices.ContainsFunc(tokens, func(t api.Token) bool { return t.Name == own.Name })
 	}
-	// A bot in Go has no releases. It has served once it has had a session.
-	ranInGo := r.inGo && slices.ContainsFunc(st.Bots, func(b api.Bot) bool { return b.UserID != "" })
 	return &cluster{
 		status: st, config: config, hasBotToken: token.Sealed, command: currentCommand(&releases),
 		hasReleases:  ranInGo || len(releases.Releases) > 0,
@@ -125,17 +124,29 @@ func (r *run) readCluster(ctx context.Context, client *api.Client) (*cluster, er
 	}, nil
 }
 
+// hasRunInGo reports whether the bot is in Go, and has had a session. Such a bot has no releases to tell that it has
+// served. The status may be stale, so call this after a read that waits for all that is committed.
+func (r *run) hasRunInGo(ctx context.Context, client *api.Client) (bool, error) {
+	if !r.inGo {
+		return false, nil
+	}
+	st, err := client.Status(ctx, false)
+	return slices.ContainsFunc(st.Bots, func(b api.Bot) bool { return b.UserID != "" }), err
+}
+
 var errServedMeanwhile = fmt.Errorf("%w: the bot has begun to run in the cluster meanwhile, and keeps its data",
 	errs.ErrRefused)
 
 // checkNeverServed keeps a step from replacing the data of a bot that another run has started since the look.
-func checkNeverServed(ctx context.Context, client *api.Client) error {
-	var list api.ReleaseList
-	err := try(ctx, startWait, func(ctx context.Context) (err error) {
-		list, err = client.Releases().Progress(ctx, 0)
-		return err
+func (r *run) checkNeverServed(ctx context.Context, client *api.Client) error {
+	served := false
+	err := try(ctx, startWait, func(ctx context.Context) error {
+		list, listErr := client.Releases().Progress(ctx, 0)
+		ranInGo, ranErr := r.hasRunInGo(ctx, client)
+		served = ranInGo || slices.ContainsFunc(list.Releases, hasServed)
+		return cmp.Or(listErr, ranErr)
 	})
-	if err == nil && slices.ContainsFunc(list.Releases, hasServed) {
+	if err == nil && served {
 		return errServedMeanwhile
 	}
 	return err

@@ -39,7 +39,7 @@ func OpenGoBot(ctx context.Context, file *project.File, secrets *project.Secrets
 	}
 	f.askMachines(func(m *machine) error {
 		m.id = nodeName(m.host)
-		said, err := output(ctx, m.host, ssh.Script{Text: m.script("node"), Root: true})
+		said, err := output(ctx, m.host, ssh.Script{Text: m.script("records", "node"), Root: true})
 		if errors.Is(err, ssh.ErrUnreachable) {
 			return fmt.Errorf("%w: %w", errs.ErrUnreachable, err)
 		}
@@ -62,15 +62,40 @@ func OpenGoBot(ctx context.Context, file *project.File, secrets *project.Secrets
 	}}, nil
 }
 
-// missingHost returns an error unless each host has answered, and is a member.
+// reached returns the hosts that have answered, and have a node of the bot.
+func (f *facts) reached() []*machine {
+	return f.machinesThat(func(m *machine) bool { return m.err == nil })
+}
+
+// missingHost returns an error unless all hosts are reached.
 func (f *facts) missingHost() error {
 	for _, m := range f.machines {
 		if m.err != nil {
-			return errs.WithHint(m.err, "a bot in Go is changed on all of its hosts: bring this one back, and run "+
-				"`botnode setup`, or take it out with `botnode setup --remove "+nodeName(m.host)+"`")
+			return errs.WithHint(m.err, cureMissing(m))
 		}
 	}
 	return nil
+}
+
+func cureMissing(m *machine) string {
+	return "that host would keep its present build: run `botnode setup` as soon as it is back, " +
+		"or take it out with `botnode setup --remove " + nodeName(m.host) + "`"
+}
+
+// checkHosts refuses a change while a host is missing, since its node would come back with the old build. But nodes
+// that keep crashing can't take that host out of their cluster, so they are changed if they are a majority.
+func (b *GoBot) checkHosts(ctx context.Context) error {
+	f := b.r.found
+	missing := f.missingHost()
+	if missing == nil || 2*len(f.reached()) <= len(f.machines) {
+		return missing
+	}
+	nodes := newRolling(b.r)
+	if nodes.observeAll(ctx); nodes.hadQuorum {
+		return missing
+	}
+	b.r.printf("note: the bot is down, so this goes on without a host: %s\n  %s\n", missing.Error(), errs.Hint(missing))
+	return ctx.Err()
 }
 
 // Close ends the connections to the nodes.
@@ -97,16 +122,13 @@ func (b *GoBot) Versions() GoVersions {
 	return v
 }
 
-// Variables returns the bot's environment variables as NAME=value.
+// Variables returns the bot's environment variables as NAME=value, sorted.
 func (b *GoBot) Variables() []string { return pairsOf(b.r.found.accepted().settings) }
 
-// Hider returns a function that hides the bot's token and the values of its variables, but for the plain names.
+// Hider returns a function that hides the bot's token and the present and former values of its variables, but for the
+// plain names.
 func (b *GoBot) Hider(plain []string) func(string) string {
-	pairs := b.Variables()
-	if tried := b.r.found.interrupted(); tried != nil {
-		pairs = append(pairs, pairsOf(tried.Settings)...)
-	}
-	return redact.New(append(redact.ValuesOf(pairs, plain), b.r.token))
+	return redact.New(append(redact.ValuesOf(b.r.found.usedVariables(), plain), b.r.token))
 }
 
 // Nodes returns the way to each node, by the node's id.
@@ -121,10 +143,10 @@ func (b *GoBot) Nodes() map[string]tunnel.Node {
 // Deploy builds the project's folder, and has all nodes run it.
 func (b *GoBot) Deploy(ctx context.Context) error {
 	f := b.r.found
-	if err := f.missingHost(); err != nil {
+	if err := b.checkHosts(ctx); err != nil {
 		return err
 	}
-	built, err := b.r.buildFolder(ctx, f.machines)
+	built, err := b.r.buildFolder(ctx, f.reached())
 	if err != nil {
 		return err
 	}
@@ -133,12 +155,15 @@ func (b *GoBot) Deploy(ctx context.Context) error {
 
 // Rollback has all nodes run the previous build, with the variables that they have now.
 func (b *GoBot) Rollback(ctx context.Context) error {
-	if err := b.r.found.missingHost(); err != nil {
+	if err := b.checkHosts(ctx); err != nil {
 		return err
 	}
 	target, err := b.r.found.rollbackTarget()
 	if err != nil {
 		return err
+	}
+	if live := b.r.found.accepted().Build.Name; live != target.Build.Name {
+		b.r.printf("going back from build %s to %s\n", live, target.Build.Name)
 	}
 	return b.change(ctx, target)
 }
@@ -146,7 +171,7 @@ func (b *GoBot) Rollback(ctx context.Context) error {
 // Restart restarts all nodes, with a change of their variables that may be empty. An empty value removes a variable.
 func (b *GoBot) Restart(ctx context.Context, env api.EnvChange) error {
 	f := b.r.found
-	if err := f.missingHost(); err != nil {
+	if err := b.checkHosts(ctx); err != nil {
 		return err
 	}
 	if _, isSet := env.Set["DISCORD_TOKEN"]; isSet {
@@ -154,7 +179,7 @@ func (b *GoBot) Restart(ctx context.Context, env api.EnvChange) error {
 	}
 	target := f.accepted()
 	for _, name := range env.Unset {
-		if botVariables(target.settings)[name] == "" && (f.isSettled() || isNodeVariable(name)) {
+		if botVariables(target.settings)[name] == "" && (f.isSettled() || IsNodeVariable(name)) {
 			return errs.WithHint(fmt.Errorf("%w: the variable %s", errs.ErrNotFound, name),
 				"`botnode env list` shows the variables")
 		}

@@ -66,6 +66,51 @@ func TestTargetsAfterEachInterruption(t *testing.T) {
 	}
 }
 
+func TestSerialIsAboveThatOfEachTrial(t *testing.T) {
+	t.Parallel()
+	if got := goHosts("1/v2/v1 1/v2/v1+2/v3/v2 1/v2/v1").nextSerial(); got != 3 {
+		t.Errorf("got %d, want 3", got)
+	}
+}
+
+func TestFormerVariablesAreKeptWithinABound(t *testing.T) {
+	t.Parallel()
+	large := "OLD=" + strings.Repeat("x", maxFormerBytes-10)
+	target := goTarget{settings: map[string]string{"KEY": "now"}}
+	target.keepFormer([]string{large, "KEY=first", "KEY=second", "KEY=first", "KEY=now"})
+	if got := strings.Join(target.Former, " "); got != "KEY=second KEY=first" {
+		t.Errorf("got %.100q", got)
+	}
+}
+
+func TestNodesWithoutALeaderGetAnotherBuild(t *testing.T) {
+	t.Parallel()
+	for _, tt := range []struct {
+		name, hosts, knownCluster string
+		buildsFolder              bool
+		restarts                  int
+	}{
+		{"after an unfinished first setup", "0/v1/ 0/v1/ 0/v1/", "", true, 3},
+		{"after an unfinished restore", "0/v1/ 0/v1/ 0/v1/", "earlier", true, 3},
+		{"after a finished setup", "0/v1/ 0/v1/ 0/v1/", "one", false, 0},
+		{"on a colleague's computer", "1/v2/v1 1/v2/v1 1/v2/v1", "", false, 0},
+		{"in a deploy", "1/v2/v1 1/v2/v1+2/v3/v2 1/v2/v1", "one", false, 1},
+	} {
+		f := goHosts(tt.hosts)
+		f.request.inGo = true
+		f.cluster = nil
+		f.known.Cluster = tt.knownCluster
+		f.goBuild = f.accepted().Build
+		if f.isDownSinceFirstSetup() {
+			f.goBuild = buildNamed("folder")
+		}
+		steps := makePlan(f).steps
+		if (f.goBuild.Name == "folder") != tt.buildsFolder || len(steps) != tt.restarts {
+			t.Errorf("%s: build %s, and %d restarts", tt.name, f.goBuild.Name, len(steps))
+		}
+	}
+}
+
 func TestNextRestartKeepsTheMajority(t *testing.T) {
 	t.Parallel()
 	states := map[string]goNode{

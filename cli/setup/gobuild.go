@@ -128,7 +128,8 @@ func (r *run) sendBuild(ctx context.Context, to *machine, c *record) error {
 	for _, from := range r.found.machines {
 		if r.builds.bySum[sum] == nil && slices.Contains(from.builds, sum) {
 			var binary bytes.Buffer
-			read := ssh.Script{Text: `cat -- "$1"`, Args: []string{buildPath(from.instance, sum)}, Stdout: &binary}
+			path := buildPath(from.instance, sum)
+			read := ssh.Script{Text: `cat -- "$1"`, Args: []string{path}, Root: true, Stdout: &binary}
 			if err := ssh.Run(ctx, from.host, read); err != nil {
 				return err
 			}

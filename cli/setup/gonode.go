@@ -45,6 +45,9 @@ type goNode struct {
 
 func (n *goNode) markRestarted() { *n = goNode{machine: n.machine, restartedAt: time.Now()} }
 
+// variables returns those that the node's last process was started with.
+func (n *goNode) variables() []string { return pairsOf(cmp.Or(n.trial, n.record).Settings) }
+
 func (n *goNode) isRestarted() bool { return !n.restartedAt.IsZero() }
 
 // observe looks at a node again. Only systemd can tell a process that has died from one that is slow to start.
@@ -98,12 +101,4 @@ func (r *run) showLastOutput(ctx context.Context, n *goNode, settings map[string
 		r.printf("  %s | %s\n", n.id, strings.ReplaceAll(line, "\t", "    "))
 	}
 	return strings.Join(lines, "\n")
-}
-
-// pairsOf returns the bot's variables among some settings, as NAME=value.
-func pairsOf(settings map[string]string) (pairs []string) {
-	for name, value := range botVariables(settings) {
-		pairs = append(pairs, name+"="+value)
-	}
-	return pairs
 }

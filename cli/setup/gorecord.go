@@ -16,11 +16,14 @@ import (
 
 // goRecord is the part of a record that only a bot in Go has.
 type goRecord struct {
-	// Serial counts the changes that have run on all hosts.
+	// Serial is higher for each later change.
 	Serial uint64  `json:"serial"`
 	Build  goBuild `json:"build"`
 	// Previous is the build that a rollback goes back to, or nil.
 	Previous *goBuild `json:"previous,omitempty"`
+	// Former has variables that the bot no longer has, as NAME=value, the oldest first. The journal keeps what the
+	// program has printed, so `botnode logs` goes on hiding them.
+	Former []string `json:"former,omitempty"`
 	// Arch is the host's processor. The other fields are the same on all hosts.
 	Arch string `json:"arch"`
 }
@@ -64,7 +67,7 @@ func (t *goTarget) recordFor(m *machine) *record {
 	return &c
 }
 
-// accepted returns the last target that has run on all hosts.
+// accepted returns the last target that has run on all hosts that were reached.
 func (f *facts) accepted() goTarget {
 	c := f.firstRecord()
 	t := goTarget{goRecord: *c.Go, settings: map[string]string{}, holdRules: c.HoldRules}
@@ -72,17 +75,64 @@ func (f *facts) accepted() goTarget {
 	return t
 }
 
+// records returns the records and the trials of all hosts.
+func (f *facts) records() (all []*record) {
+	for _, m := range f.reached() {
+		all = append(all, m.record, m.trial)
+	}
+	return slices.DeleteFunc(all, func(c *record) bool { return c == nil || c.Go == nil })
+}
+
+// nextSerial is above those of the trials too, since a host that is missing now may have accepted one of them.
+func (f *facts) nextSerial() (next uint64) {
+	for _, c := range f.records() {
+		next = max(next, c.serial()+1)
+	}
+	return next
+}
+
+// usedVariables returns all that the hosts remember of the bot's variables, as NAME=value, the present ones last.
+func (f *facts) usedVariables() []string {
+	var former, present []string
+	for _, c := range f.records() {
+		former = append(former, c.Go.Former...)
+		present = append(present, pairsOf(c.Settings)...)
+	}
+	return append(former, present...)
+}
+
+// maxFormerBytes bounds goRecord.Former.
+const maxFormerBytes = fsm.MaxEnvBytes
+
+// keepFormer sets Former to those of some variables that the target lacks. If they are too many, the last ones stay.
+func (t *goTarget) keepFormer(used []string) {
+	isKnown := map[string]bool{}
+	for _, pair := range pairsOf(t.settings) {
+		isKnown[pair] = true
+	}
+	t.Former = nil
+	size := 0
+	for _, pair := range slices.Backward(used) {
+		if !isKnown[pair] && size+len(pair) <= maxFormerBytes {
+			isKnown[pair] = true
+			size += len(pair)
+			t.Former = append(t.Former, pair)
+		}
+	}
+	slices.Reverse(t.Former)
+}
+
 // isSettled reports whether all hosts have the accepted target, and no trial.
 func (f *facts) isSettled() bool {
 	first := f.firstRecord()
-	return !slices.ContainsFunc(f.machines, func(m *machine) bool {
+	return !slices.ContainsFunc(f.reached(), func(m *machine) bool {
 		return m.trial != nil || m.record.Version != first.Version || !maps.Equal(m.record.Settings, first.Settings)
 	})
 }
 
 // interrupted returns what an interrupted command was trying, or nil.
 func (f *facts) interrupted() *record {
-	for _, m := range f.machines {
+	for _, m := range f.reached() {
 		if m.trial != nil && m.trial.serial() > f.firstRecord().serial() {
 			return m.trial
 		}
@@ -122,12 +172,22 @@ func (f *facts) rollbackTarget() (goTarget, error) {
 // botVariables returns those of the nodes' settings that aren't botnode's own.
 func botVariables(settings map[string]string) map[string]string {
 	variables := maps.Clone(settings)
-	maps.DeleteFunc(variables, func(name, _ string) bool { return isNodeVariable(name) })
+	maps.DeleteFunc(variables, func(name, _ string) bool { return IsNodeVariable(name) })
 	return variables
 }
 
-func isNodeVariable(name string) bool {
-	return strings.HasPrefix(name, "BOTNODE_") || name == "DISCORD_TOKEN"
+// pairsOf returns the bot's variables among some settings, as NAME=value, sorted.
+func pairsOf(settings map[string]string) (pairs []string) {
+	for name, value := range botVariables(settings) {
+		pairs = append(pairs, name+"="+value)
+	}
+	slices.Sort(pairs)
+	return pairs
+}
+
+// IsNodeVariable reports whether a variable is for botnode, and not for the bot.
+func IsNodeVariable(name string) bool {
+	return strings.HasPrefix(strings.ToUpper(name), "BOTNODE_") || name == "DISCORD_TOKEN"
 }
 
 // checkVariables refuses variables that systemd can't give to a service. No error has a value.

@@ -11,31 +11,45 @@ import (
 
 	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/system/crash"
 )
 
-// This file restarts the nodes of a bot in Go one at a time, with other files.
+// This file restarts the nodes of a bot in Go one at a time, with another build or other settings.
 
 const (
 	// minUptime is how long a restarted node has to run before the next one is restarted, or the change is accepted.
 	minUptime = 3 * time.Second
 	// readyWait is how long a restarted node may take to get ready.
-	readyWait    = 3 * time.Minute
-	observeEvery = 500 * time.Millisecond
+	readyWait = 3 * time.Minute
+	// unreachedWait is how long a rolling restart waits for a host that it has lost, which may only be rebooting.
+	unreachedWait = time.Minute
+	observeEvery  = 500 * time.Millisecond
 )
 
 // rolling is one rolling restart.
 type rolling struct {
 	*run
 	nodes []*goNode
-	// files returns what a node is restarted with.
-	files func(*machine) map[string][]byte
-	// isTrial says that the files are new: a crash ends the rolling restart, and the program gets its intents.
+	// target is what the nodes are restarted with.
+	target *goTarget
+	// isTrial says that the target is new: a crash ends the rolling restart, and the program gets its intents.
 	isTrial bool
+	// lastOutput has what a failed process has printed, by its host. The next node there lists that as an error.
+	lastOutput map[*machine]string
 
 	hadQuorum       bool
 	hasRequirements bool
 	// failed is the node whose new process has crashed or hasn't got ready, or nil.
 	failed *goNode
+}
+
+// newRolling returns a rolling restart in which the nodes of all hosts that were reached are due.
+func newRolling(r *run) *rolling {
+	g := &rolling{run: r}
+	for _, m := range r.found.reached() {
+		g.nodes = append(g.nodes, &goNode{machine: m, isDue: true})
+	}
+	return g
 }
 
 func (g *rolling) nodesThat(are func(*goNode) bool) []*goNode {
@@ -90,6 +104,7 @@ func (g *rolling) restartAll(ctx context.Context) error {
 		g.observeAll(ctx)
 		isDone := g.first(func(n *goNode) bool { return n.isDue }) == nil && len(g.unsteady()) == 0
 		fresh := g.first(func(n *goNode) bool { return n.isRestarted() && n.isReady })
+		unreached := g.first(func(n *goNode) bool { return !n.isReached })
 		var err error
 		switch next := g.next(time.Since(begun)); {
 		case ctx.Err() != nil:
@@ -97,14 +112,16 @@ func (g *rolling) restartAll(ctx context.Context) error {
 		case g.failed != nil:
 			return fmt.Errorf("%w on %s: its process has ended", ErrStart, g.failed.host)
 		case g.isTrial && !g.hasRequirements && fresh != nil:
+			g.hasRequirements = true
 			err = g.meetRequirements(ctx, fresh)
 		case isDone:
 			return nil
 		case next != nil:
-			g.printf("restarting the node on %s\n", next.host)
-			err = next.putAndRestart(ctx, next.record.Bot, g.files(next.machine))
-			next.markRestarted()
+			err = g.restartNode(ctx, next)
 			progressed = time.Now()
+		case unreached != nil && time.Since(progressed) > unreachedWait:
+			err = fmt.Errorf("%w: ssh doesn't reach %s", errs.ErrUnreachable, unreached.host)
+			return errs.WithHint(err, cureMissing(unreached.machine))
 		case time.Since(progressed) > readyWait:
 			return g.giveUp()
 		default:
@@ -116,11 +133,34 @@ func (g *rolling) restartAll(ctx context.Context) error {
 	}
 }
 
-// giveUp blames the new files only if their node is the one that isn't ready, while its host answers.
-func (g *rolling) giveUp() error {
-	if other := g.first(func(n *goNode) bool { return !n.isReached }); other != nil {
-		return fmt.Errorf("%w: ssh doesn't reach %s", errs.ErrUnreachable, other.host)
+// restartNode gives a node the target's files.
+func (g *rolling) restartNode(ctx context.Context, n *goNode) error {
+	g.printf("restarting the node on %s\n", n.host)
+	c := g.target.recordFor(n.machine)
+	files := c.files()
+	if g.isTrial {
+		files[trialFile] = files[recordFile]
+		delete(files, recordFile)
 	}
+	// The node's own output of a crash may have a value that the next process wouldn't know to hide.
+	kept := pairsOf(c.Settings)
+	losesValue := slices.ContainsFunc(n.variables(), func(pair string) bool { return !slices.Contains(kept, pair) })
+	if output, hasFailed := g.lastOutput[n.machine]; hasFailed || losesValue {
+		files[crash.FileName] = []byte(output)
+	}
+	if err := n.putAndRestart(ctx, c, files); err != nil {
+		return err
+	}
+	n.markRestarted()
+	n.trial = nil
+	if g.isTrial {
+		n.trial = c
+	}
+	return nil
+}
+
+// giveUp blames the target only if a node that has it isn't ready.
+func (g *rolling) giveUp() error {
 	if g.failed = g.first(func(n *goNode) bool { return n.isRestarted() && !n.isReady }); g.failed != nil {
 		return fmt.Errorf("%w on %s: its node isn't ready after %s", ErrStart, g.failed.host, readyWait)
 	}
@@ -128,21 +168,20 @@ func (g *rolling) giveUp() error {
 }
 
 // meetRequirements gives the bot the intents and the caches that a node's program asks for.
-func (g *rolling) meetRequirements(ctx context.Context, at *goNode) (refusal error) {
-	g.hasRequirements = true
+func (r *run) meetRequirements(ctx context.Context, at *goNode) (refusal error) {
 	err := try(ctx, startWait, func(ctx context.Context) error {
-		err := g.client(at.machine).MeetRequirements(ctx)
+		err := r.client(at.machine).MeetRequirements(ctx)
 		if errors.Is(err, errs.ErrRefused) {
 			refusal = fmt.Errorf("%w: %w", ErrStart, err)
 			return nil
 		}
-		if g.observe(ctx, at); at.hasCrashed || errors.Is(err, errs.ErrNotFound) { // an older botnode lacks the route
+		if r.observe(ctx, at); at.hasCrashed || errors.Is(err, errs.ErrNotFound) { // an older botnode lacks the route
 			return nil
 		}
 		return err
 	})
 	if err != nil && ctx.Err() == nil { // the sessions of a large bot take longer
-		g.printf("note: %s; `botnode status` shows whether the bot has its intents\n", err.Error())
+		r.printf("note: %s; `botnode status` shows whether the bot has its intents\n", err.Error())
 	}
 	return refusal
 }

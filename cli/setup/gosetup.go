@@ -44,7 +44,7 @@ func (r *run) recognizeGo() error {
 	isGiven := map[string]bool{
 		"from": r.from() != "", "files": r.Files != nil, "pm2-app": r.PM2App != "", "binary": r.Binary != "",
 		"install": r.Install != nil, "build": r.Build != nil, "include": r.Include != nil,
-		"restore-files": r.RestoreFiles != "",
+		"restore-files": r.RestoreFiles != "", "leave": r.Leave != nil,
 	}
 	for _, flag := range slices.Sorted(maps.Keys(isGiven)) {
 		if isGiven[flag] {
@@ -77,7 +77,7 @@ func hasGoFiles(dir string) bool {
 // lookAtGo chooses the bot's build. Once the bot has run, that is the members', so that a run which replaces a machine
 // doesn't undo a rollback. Before that it is this folder, with the variables of its .env.
 func (r *run) lookAtGo(ctx context.Context, f *facts) (err error) {
-	if f.isEmpty() {
+	if f.isEmpty() || f.isDownSinceFirstSetup() {
 		if err := f.addEnvFile(); err != nil {
 			return err
 		}
@@ -107,15 +107,27 @@ func (r *run) lookAtGo(ctx context.Context, f *facts) (err error) {
 	return err
 }
 
+// isDownSinceFirstSetup reports whether the bot doesn't run, and has had neither a deploy nor the end of a setup on this
+// computer. `botnode deploy` doesn't know that cluster, so only setup can replace a build that keeps crashing.
+func (f *facts) isDownSinceFirstSetup() bool {
+	first := f.firstRecord()
+	return f.cluster == nil && first != nil && first.serial() == 0 && f.known.Cluster != f.members()[0].cluster()
+}
+
 func (f *facts) hasBinaryFor(m *machine) bool {
 	hasIt := func(other *machine) bool { return slices.Contains(other.builds, f.goBuild.Sums[m.arch()]) }
 	return slices.ContainsFunc(f.machines, hasIt)
 }
 
-// addEnvFile adds the variables of the folder's .env to the request. A restore keeps those that the bot had, if this
-// computer knows them, since the file may be out of date.
+// restoresKnownVariables reports whether the bot gets the variables that this computer has kept of its earlier cluster.
+// Those are newer than the folder's .env, which only the first setup has read.
+func (f *facts) restoresKnownVariables() bool {
+	return f.known.Cluster != "" && (f.request.Restore || f.isDownSinceFirstSetup())
+}
+
+// addEnvFile adds the variables of the folder's .env to the request.
 func (f *facts) addEnvFile() error {
-	if f.request.Restore && f.known.Cluster != "" {
+	if f.restoresKnownVariables() {
 		return nil
 	}
 	file, err := envfile.Read(filepath.Join(f.request.Dir, dotEnv))
@@ -131,12 +143,14 @@ func (f *facts) addEnvFile() error {
 }
 
 // goRecord returns what setup installs for a bot in Go.
-func (f *facts) goRecord() (g goRecord) {
+func (f *facts) goRecord() goRecord {
+	t := goTarget{settings: f.settings()}
 	if first := f.firstRecord(); first != nil && first.Go != nil {
-		g = *first.Go
+		t.goRecord = *first.Go
 	}
-	g.Build = f.goBuild
-	return g
+	t.Build = f.goBuild
+	t.keepFormer(f.usedVariables())
+	return t.goRecord
 }
 
 // isSameKindOfBot keeps a run from turning a worker's nodes into a bot in Go, or the reverse.
@@ -171,6 +185,10 @@ func (p *planner) planGoBot() {
 	if names := slices.Sorted(maps.Keys(botVariables(p.settings()))); len(names) > 0 && p.isEmpty() {
 		p.note("the bot gets the variables %s; later, `botnode env set` changes them", strings.Join(names, ", "))
 	}
+	if p.isEmpty() && p.restoresKnownVariables() {
+		p.note("the variables are as this computer's last deploy or change left them. If another computer has " +
+			"changed one since, set it again")
+	}
 	if p.hasServed() {
 		p.note("the bot keeps build %s; `botnode deploy` sends this folder's code", p.goBuild.Name)
 	}
@@ -201,7 +219,7 @@ func (r *run) installGo(ctx context.Context, s step) error {
 	if err := r.sendBuild(ctx, s.on, s.record); err != nil {
 		return err
 	}
-	if err := s.on.putAndRestart(ctx, s.record.Bot, s.record.files()); err != nil {
+	if err := s.on.putAndRestart(ctx, s.record, s.record.files()); err != nil {
 		return err
 	}
 	node := &goNode{machine: s.on}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/botnode/botnode/internal/hosts/ssh"
 	"github.com/botnode/botnode/internal/operator/errs"
-	"github.com/botnode/botnode/internal/system/crash"
 )
 
 // trialFile has the record that a node runs while it isn't yet known to work. recordFile then has what to put back.
@@ -20,14 +19,12 @@ const trialFile = "trial.json"
 // what they had.
 func (b *GoBot) change(ctx context.Context, target goTarget) error {
 	r := b.r
-	target.Serial++
-	trial := &rolling{run: r, isTrial: true, files: func(m *machine) map[string][]byte {
-		files := target.recordFor(m).files()
-		files[trialFile] = files[recordFile]
-		delete(files, recordFile)
-		return files
-	}}
-	if err := trial.prepare(ctx, &target); err != nil {
+	target.Serial = r.found.nextSerial()
+	target.keepFormer(r.found.usedVariables())
+	trial := newRolling(r)
+	trial.target = &target
+	trial.isTrial = true
+	if err := trial.prepare(ctx); err != nil {
 		return err
 	}
 	err := trial.restartAll(ctx)
@@ -35,7 +32,7 @@ func (b *GoBot) change(ctx context.Context, target goTarget) error {
 		err = trial.watch(ctx, b.Watch)
 	}
 	if errors.Is(err, ErrStart) || errors.Is(err, ErrCrash) {
-		return trial.putBack(ctx, &target, err)
+		return trial.putBack(ctx, err)
 	}
 	if err == nil {
 		err = r.accept(ctx, &target)
@@ -51,12 +48,10 @@ func (b *GoBot) change(ctx context.Context, target goTarget) error {
 	return nil
 }
 
-// prepare completes a target, and sends its binaries. It restarts nothing.
-func (g *rolling) prepare(ctx context.Context, target *goTarget) error {
+// prepare completes the target, and sends its binaries. It restarts nothing.
+func (g *rolling) prepare(ctx context.Context) error {
 	hosts := g.found.machines
-	for _, m := range hosts {
-		g.nodes = append(g.nodes, &goNode{machine: m, isDue: true})
-	}
+	target := g.target
 	g.observeAll(ctx)
 	for _, n := range g.nodes {
 		// A build with a newer botnode would otherwise change the data's format, which the previous build can't read.
@@ -75,7 +70,7 @@ func (g *rolling) prepare(ctx context.Context, target *goTarget) error {
 	if len(hosts) < 3 {
 		g.printf("note: with fewer than three machines, the bot pauses during each restart\n")
 	}
-	for _, m := range hosts {
+	for _, m := range g.found.reached() {
 		if err := g.sendBuild(ctx, m, target.recordFor(m)); err != nil {
 			return err
 		}
@@ -84,38 +79,30 @@ func (g *rolling) prepare(ctx context.Context, target *goTarget) error {
 }
 
 // putBack gives the accepted target to the nodes that have tried another, and returns the trial's failure.
-func (g *rolling) putBack(ctx context.Context, tried *goTarget, failure error) error {
-	var lastOutput string
-	if g.failed != nil {
-		lastOutput = cmp.Or(g.showLastOutput(ctx, g.failed, tried.settings), failure.Error())
-	}
+func (g *rolling) putBack(ctx context.Context, failure error) error {
 	before := g.found.accepted()
-	before.holdRules = tried.holdRules
+	before.Serial = g.target.Serial - 1 // see nextSerial
+	before.holdRules = g.target.holdRules
+	before.keepFormer(g.found.usedVariables())
+	undo := &rolling{run: g.run, nodes: g.nodes, target: &before}
+	if g.failed != nil {
+		output := cmp.Or(g.showLastOutput(ctx, g.failed, g.target.settings), failure.Error())
+		undo.lastOutput = map[*machine]string{g.failed.machine: output + "\n"}
+	}
 	g.printf("putting build %s back\n", before.Build.Name)
-	undo := &rolling{run: g.run, nodes: g.nodes, files: func(m *machine) map[string][]byte {
-		files := before.recordFor(m).files()
-		if g.failed != nil && m == g.failed.machine {
-			// It replaces the node's own file, which may have a secret that the earlier process wouldn't know to hide.
-			files[crash.FileName] = []byte(lastOutput + "\n")
-		}
-		return files
-	}}
 	for _, n := range g.nodes {
-		n.isDue = n.isRestarted() || n.trial != nil
+		n.isDue = n.trial != nil
 	}
 	if err := undo.restartAll(ctx); err != nil {
 		err = fmt.Errorf("%w; going back to build %s has failed too: %w", failure, before.Build.Name, err)
 		return errs.WithHint(err, hintStatus)
-	}
-	for _, n := range g.nodes {
-		n.trial = nil
 	}
 	return errs.WithHint(failure, "all nodes run build "+before.Build.Name+" again, with the variables that they had")
 }
 
 // accept ends the trial on all hosts. This computer keeps the variables too, for a restore.
 func (r *run) accept(ctx context.Context, target *goTarget) error {
-	for _, m := range r.found.machines {
+	for _, m := range r.found.reached() {
 		c := target.recordFor(m)
 		err := ssh.Run(ctx, m.host, ssh.Script{
 			Text: m.script("owner", "accept"), Args: []string{c.Bot, sumOf(c.files()[recordFile])}, Root: true,

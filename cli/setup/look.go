@@ -128,8 +128,9 @@ func (r *run) lookAt(ctx context.Context, m *machine) error {
 	maps.Copy(settings, r.secrets.NodeSettings)
 	maps.Copy(settings, r.Settings)
 	out, err = output(ctx, m.host, ssh.Script{
-		Text: m.script("rivals", "starters", "node", "look"), Root: true, Stdin: strings.NewReader(r.mark()),
-		Args: append([]string{cmp.Or(settings["PATH"], unitPath)}, r.bot.needs.programs...),
+		Text: m.script("rivals", "starters", "records", "node", "look"), Root: true,
+		Stdin: strings.NewReader(r.mark()),
+		Args:  append([]string{cmp.Or(settings["PATH"], unitPath)}, r.bot.needs.programs...),
 	})
 	if err != nil {
 		return err

@@ -52,6 +52,8 @@ type machine struct {
 	// trial is what an unfinished deploy of a bot in Go has started here, or nil. builds are the sums of its binaries.
 	trial  *record
 	builds []string
+	// recordsSum identifies the record and the trial that this run has last seen here.
+	recordsSum string
 
 	// id and addr are the name and the IP address that the host's node has, or is going to get.
 	id, addr string
@@ -102,6 +104,7 @@ func (m *machine) read(output string) error {
 func (m *machine) readLine(key, value string) error {
 	texts := map[string]*string{
 		"system": &m.system, "processor": &m.processor, "installer": &m.installer, "token": &m.token,
+		"records": &m.recordsSum,
 	}
 	lists := map[string]*[]string{
 		"lacks": &m.lacks, "no-venv": &m.withoutVenv, "address": &m.addrs, "build": &m.builds,

@@ -181,12 +181,18 @@ func (p *planner) refuseTwoClusters(a, b *machine) {
 // planStart handles members that have no leader.
 func (p *planner) planStart() {
 	for _, m := range p.members() {
-		if !m.active {
+		hasOtherBuild := m.trial != nil || m.record.Version != p.goBuild.Name
+		getsOtherBuild := p.request.inGo && m.wanted && hasOtherBuild
+		if !m.active || getsOtherBuild {
 			record := p.recordOf(m)
 			if !m.wanted {
 				record = m.record
 			}
-			p.add(step{action: startNode, on: m, record: record}, "start the node on %s", m.host)
+			text := "start the node on " + m.host.String()
+			if getsOtherBuild {
+				text += " with " + record.versionText()
+			}
+			p.add(step{action: startNode, on: m, record: record}, "%s", text)
 			p.partial = true
 		}
 	}

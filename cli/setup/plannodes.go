@@ -210,10 +210,12 @@ func (p *planner) planRestarts(members []*machine) {
 			continue
 		}
 		p.add(s, "restart the node on %s with %s", m.host, changes)
-		switch len(p.wanted()) {
-		case 1:
+		switch machines := len(p.wanted()); {
+		case machines == 1:
 			p.note("the bot pauses during that restart, since it has only one machine")
-		case 2:
+		case machines == 2 && p.request.inGo: // as at each of its deploys
+			p.note("the bot pauses during the restart on %s, since it has only two machines", m.host)
+		case machines == 2:
 			p.refuse("name a third host too", "a restart of %s would leave the cluster without a majority", m.host)
 		}
 	}

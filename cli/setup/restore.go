@@ -32,7 +32,7 @@ func (r *run) restore(ctx context.Context, s step) error {
 		return err
 	}
 	defer func() { _ = file.Close() }() // it is a temporary file
-	if err := checkNeverServed(ctx, client); err != nil {
+	if err := r.checkNeverServed(ctx, client); err != nil {
 		return err
 	}
 	size, err := file.Seek(0, io.SeekEnd)

@@ -3,6 +3,7 @@ package setup
 import (
 	"archive/tar"
 	"bytes"
+	"cmp"
 	"compress/gzip"
 	"context"
 	"errors"
@@ -57,7 +58,7 @@ func (r *run) install(ctx context.Context, s step) (err error) {
 			return err
 		}
 	}
-	if err := s.on.putAndRestart(ctx, s.record.Bot, files); err != nil {
+	if err := s.on.putAndRestart(ctx, s.record, files); err != nil {
 		return err
 	}
 	err = try(ctx, startWait, func(ctx context.Context) error {
@@ -70,18 +71,22 @@ func (r *run) install(ctx context.Context, s step) (err error) {
 	return nil
 }
 
-// putAndRestart runs scripts/install.sh for a bot.
-func (m *machine) putAndRestart(ctx context.Context, bot string, files map[string][]byte) error {
+// putAndRestart runs scripts/install.sh with the files of a record.
+func (m *machine) putAndRestart(ctx context.Context, c *record, files map[string][]byte) error {
 	archive, err := archiveOf(files)
 	if err != nil {
 		return err
 	}
-	out, err := output(ctx, m.host, ssh.Script{
-		Text: m.script("owner", "install"), Args: []string{bot}, Root: true, Stdin: archive,
-	})
+	args := []string{c.Bot}
+	if c.Go != nil {
+		args = append(args, m.recordsSum)
+	}
+	install := ssh.Script{Text: m.script("owner", "records", "install"), Args: args, Root: true, Stdin: archive}
+	out, err := output(ctx, m.host, install)
 	if err != nil {
 		return err
 	}
+	m.recordsSum = cmp.Or(valuesOf(out, "records")...)
 	out = strings.TrimSpace(out)
 	m.token = out[strings.LastIndexByte(out, '\n')+1:]
 	return nil

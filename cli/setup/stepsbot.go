@@ -119,7 +119,7 @@ func (r *run) bringData(ctx context.Context, s step) error {
 	if err != nil {
 		return err
 	}
-	err = checkNeverServed(ctx, r.client(s.via))
+	err = r.checkNeverServed(ctx, r.client(s.via))
 	if errors.Is(err, errServedMeanwhile) && !r.secrets.FromPending { // an interrupted run has got as far as its deploy
 		r.printf("the bot has begun to run in the cluster meanwhile, and keeps its data\n")
 		return nil

@@ -27,7 +27,7 @@ const (
 // carryOver sets the variables and the keys. It keeps what the owner has set after a failed first start.
 func (r *run) carryOver(ctx context.Context, s step) error {
 	client := r.client(s.via)
-	err := checkNeverServed(ctx, client)
+	err := r.checkNeverServed(ctx, client)
 	if errors.Is(err, errServedMeanwhile) { // an interrupted run has got as far as its deploy
 		r.printf("the bot has begun to run in the cluster meanwhile, and keeps its variables\n")
 		return nil

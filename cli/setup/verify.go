@@ -34,6 +34,10 @@ func (r *run) verify(ctx context.Context, s step) error {
 	if err == nil {
 		err = r.awaitSpares(ctx, s.via) // a node that had just joined may have begun its install only now
 	}
+	// The cluster may have its intents from other code: that of a backup, or of an earlier attempt.
+	if hasBuiltFolder := r.builds.ofFolder.Name != ""; err == nil && hasBuiltFolder {
+		err = r.meetRequirements(ctx, &goNode{machine: s.via})
+	}
 	mayCrashSoon := restored || workerIn(&st).RecentCrashes > 0
 	if err == nil && !r.inGo && mayCrashSoon {
 		err = watchForCrash(ctx, client, workerIn(&st).Crashes)

@@ -17,6 +17,7 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/testkit/sshlab"
+	"github.com/botnode/botnode/internal/testkit/testproc"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
@@ -31,6 +32,7 @@ func newGoSite(t *testing.T, servers int) goSite {
 		must(t, err)
 		s.env = append(s.env, name+"="+strings.TrimSpace(string(value)))
 	}
+	must(t, exec.CommandContext(t.Context(), "go", "mod", "download").Run()) // with the modules of other systems
 	s.env = append(s.env, "GOPROXY=off")
 	clone, err := filepath.Abs("../..")
 	must(t, err)
@@ -75,6 +77,15 @@ func (s goSite) runs(version, secret string) {
 	s.run(0, `botnode node list --json | grep '"version"' | sort -u | wc -l | grep -x 1`)
 }
 
+// answersPing asserts that the version "reading" has got its intent.
+func (s goSite) answersPing() {
+	s.t.Helper()
+	ping := sim.Say{Guild: s.discord.GuildIDs()[1], Content: "!ping"} // in the first guild, any count passes for an answer
+	if got := s.answerTo(s.discord.Say(ping)); got != "pong" {
+		s.t.Errorf("with the new intent, the bot answers %q", got)
+	}
+}
+
 // startCommands sends five slash commands a second. end asserts that each was answered, and counted once.
 func (s goSite) startCommands() (end func()) {
 	ctx, cancel := context.WithCancel(s.t.Context())
@@ -107,14 +118,14 @@ func (s goSite) startCommands() (end func()) {
 	}
 }
 
-// interrupt kills a command when it has begun to restart some nodes.
-func (s goSite) interrupt(line string, restarts int) {
+// awaitRestarts begins a command, and returns when that has begun to restart some nodes.
+func (s goSite) awaitRestarts(line string, restarts int) *testproc.Proc {
 	s.t.Helper()
-	command := s.begin("exec " + line)
+	command := s.begin(line)
 	wait.Within(s.t, "the restart", runTimeout, func() error {
 		return wait.That(strings.Count(command.Log(), "restarting the node") >= restarts, "%s", command.Log())
 	})
-	command.Close()
+	return command
 }
 
 func TestEverydayCommandsOfAGoBot(t *testing.T) {
@@ -133,22 +144,23 @@ func TestEverydayCommandsOfAGoBot(t *testing.T) {
 	s.run(5, "botnode deploy", "Message Content", "putting build")
 	s.runs("first", greeting)
 	s.discord.DisallowIntents(0)
-	s.interrupt("botnode deploy", 2)
+	s.awaitRestarts("exec botnode deploy", 2).Close()
 	s.run(0, "botnode releases", "unfinished")
 	s.run(0, "botnode deploy", "all nodes run build", "saved a backup")
 	s.runs("reading", greeting)
-	ping := sim.Say{Guild: s.discord.GuildIDs()[1], Content: "!ping"} // in the first guild, any count passes for an answer
-	if got := s.answerTo(s.discord.Say(ping)); got != "pong" {
-		t.Errorf("with the new intent, the bot answers %q", got)
-	}
+	s.answersPing()
 
 	s.writeVersion("dying")
 	s.run(5, "botnode deploy", "panic: assignment to entry in nil map", "main.go:")
 	s.runs("reading", greeting)
 	s.run(5, "botnode env unset GREETING", "GREETING is missing")
-	s.run(0, "botnode errors", "assignment to entry in nil map", "GREETING is missing")
-	s.run(0, "botnode logs", "starting reading with [hidden]", "INFO asked about", "panic: assignment",
+	s.run(5, "botnode env set GREETING=wrong-password", "can't use [hidden]")
+	listed := s.run(0, "botnode errors", "assignment to entry in nil map", "GREETING is missing", "can't use [hidden]")
+	logged := s.run(0, "botnode logs", "starting reading with [hidden]", "INFO asked about", "panic: assignment",
 		"Main process exited", "Started")
+	if strings.Contains(listed+logged, "wrong-password") {
+		t.Errorf("the value of a failed change is shown:\n%s%s", listed, logged)
+	}
 
 	const secret = "two \"lines\" $HOME `id` %h\nof a \\secret"
 	s.write("../secret", secret+"\n")
@@ -164,6 +176,55 @@ func TestEverydayCommandsOfAGoBot(t *testing.T) {
 	if builds := s.on(s.Servers[0], "ls /usr/local/lib/botnode/builds | wc -l"); builds != "1" {
 		t.Errorf("a keeps %s builds", builds)
 	}
+	s.run(0, "ssh guest@a 'test -x /usr/local/lib/botnode && ! ls /usr/local/lib/botnode/builds'", "denied")
+}
+
+func TestDeploysOfAGoBotThatGoWrong(t *testing.T) {
+	s := newGoSite(t, 3)
+	s.run(0, s.firstSetup("root@a root@b root@c"))
+	end := s.startCommands()
+	s.run(5, "GOFLAGS='-buildmode=pie -ldflags=-I=/lib/no-such-loader' botnode deploy", "putting build")
+	s.runs("first", greeting)
+
+	s.writeVersion("second")
+	overtaken := s.awaitRestarts("botnode deploy", 1)
+	s.run(0, "botnode env set GREETING=changed", "this undoes an unfinished deploy")
+	s.ends(overtaken, 1, "another command has changed the bot")
+	s.runs("first", "changed")
+	end()
+
+	// A host is lost during a deploy.
+	halfway := s.awaitRestarts("botnode deploy", 1)
+	lost := 2
+	if strings.Contains(halfway.Log(), "restarting the node on root@c") {
+		lost = 1
+	}
+	s.Servers[lost].PowerOff()
+	name := string(rune('a' + lost))
+	s.ends(halfway, 3, "--remove "+name)
+	s.run(3, "botnode deploy", "--remove "+name)
+	s.run(0, "botnode setup --yes --remove "+name)
+	s.runs("first", "changed")
+	s.run(0, "botnode deploy")
+	s.runs("second", "changed")
+}
+
+func TestGoBotInACrashLoopWithAHostDown(t *testing.T) {
+	s := newGoSite(t, 3)
+	s.run(0, s.firstSetup("root@a root@b root@c"))
+	s.writeVersion("second")
+	s.run(0, "botnode deploy")
+	s.Servers[2].PowerOff()
+	for _, m := range s.Servers[:2] {
+		s.on(m, "touch /opt/bot/breaks-second; systemctl restart botnode")
+	}
+	s.run(0, "botnode rollback", "goes on without a host", "--remove c", "going back from build")
+	if got, want := s.answerTo(s.command("about")), fmt.Sprintf("first %x", greeting); got != want {
+		t.Fatalf("the bot answers %q, want %q", got, want)
+	}
+	must(t, s.Servers[2].Boot())
+	s.run(0, "botnode setup --yes")
+	s.runs("first", greeting)
 }
 
 func TestMachinesOfAGoBot(t *testing.T) {
@@ -189,8 +250,10 @@ func TestMachinesOfAGoBot(t *testing.T) {
 	for _, m := range s.Servers[:2] {
 		must(t, m.Wipe())
 	}
-	s.run(0, "botnode setup --yes root@a --restore --remove b --remove c")
-	s.runs("third", "changed")
+	s.writeVersion("reading")
+	s.run(0, "botnode setup --yes root@a --restore --remove b --remove c", "this computer's last deploy")
+	s.runs("reading", "changed")
+	s.answersPing()
 	if got := s.answerTo(s.command("count")); got != "count 2" {
 		t.Errorf("after the restore, the bot answers %q", got)
 	}
@@ -200,7 +263,7 @@ func TestMachinesOfAGoBot(t *testing.T) {
 	_, flags, _ := strings.Cut(out, "botnode setup HOST...")
 	flags, _, _ = strings.Cut(flags, "\n")
 	s.run(0, "cp ~/mybot-uninstalled-*/bot.env .env; "+s.firstSetup("root@b"+flags))
-	s.runs("third", "changed")
+	s.runs("reading", "changed")
 	if got := s.answerTo(s.command("count")); got != "count 3" {
 		t.Errorf("after the uninstall and a new setup, the bot answers %q", got)
 	}

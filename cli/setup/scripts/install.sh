@@ -1,9 +1,10 @@
-# Installs the files of the archive on standard input for the bot $1, and starts the node anew. It needs owner.sh. Each
-# file is replaced at once. setup.json comes last, so a host that has it has had all the rest, and the restart. The last
-# line of the output is the node's admin token.
+# Installs the files of the archive on standard input for the bot $1, and starts the node anew. It needs owner.sh and
+# records.sh. Each file is replaced at once. setup.json comes last, so a host that has it has had all the rest, and the
+# restart. The last line of the output is the node's admin token.
 #
-# A deploy of a bot in Go sends trial.json in place of setup.json. That comes first, so a host that lacks it runs what
-# setup.json says. crash.txt has the last output of a version that has failed, which the node then lists as an error.
+# Only a bot in Go has $2, which is what records_sum has to print before the change. Its deploy sends trial.json in
+# place of setup.json. That comes first, so a host that lacks it runs what setup.json says. crash.txt replaces the
+# node's own output of a crash, which the node then lists as an error.
 set -eu
 trap "" HUP PIPE
 export PATH="/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:$PATH"
@@ -16,6 +17,10 @@ trap 'rm -rf "$work"' EXIT
 tar -xzf - -C "$work"
 # From here on the script outlives a run that is killed.
 claim "$1"
+if [ $# -gt 1 ] && [ "$2" != "$(records_sum)" ]; then
+	echo "another command has changed the bot meanwhile" >&2
+	exit 1
+fi
 install -d -m 755 "${binary%/*}" "/etc/systemd/system/$service.service.d"
 
 # put NAME MODE OWNER FOLDER [NEW_NAME]
@@ -36,6 +41,9 @@ if ! id "$service" >/dev/null 2>&1; then
 	useradd --system --user-group --home-dir "$data_dir" --no-create-home --shell /usr/sbin/nologin "$service"
 fi
 install -d -m 700 -o "$service" -g "$service" "$bot_dir" "$backup_dir"
+if [ $# -gt 1 ]; then
+	install -d -m 750 -o root -g "$service" "$builds_dir" # a build has the author's code, and what it embeds
+fi
 if [ ! -s "$settings_dir/admin-token" ]; then
 	put admin-token 400 "$service" "$settings_dir"
 fi
@@ -49,11 +57,14 @@ systemctl daemon-reload
 systemctl enable "$service"
 if [ -f "$work/crash.txt" ]; then
 	systemctl stop "$service" 9<&-
+	rm -f "$data_dir/crash-unreported.txt"
 	install -T -m 600 -o "$service" "$work/crash.txt" "$data_dir/crash.txt" || true
 fi
-systemctl restart "$service" 9<&-
+# A build that can't be executed fails here. The caller watches its process, and treats that as any crash at the start.
+systemctl restart "$service" 9<&- || [ $# -gt 1 ]
 if [ -f "$work/setup.json" ]; then
 	put setup.json 600 root "$settings_dir"
 	rm -f "$settings_dir/trial.json"
 fi
+echo "records $(records_sum)"
 cat "$settings_dir/admin-token"

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"log"
 	"os"
+	"strings"
+	"time"
 
 	"github.com/disgoorg/disgo/gateway"
 
@@ -22,6 +24,12 @@ func main() {
 		log.Fatal("GREETING is missing")
 	}
 	fmt.Println("starting", version, "with", os.Getenv("GREETING"))
+	if strings.HasPrefix(os.Getenv("GREETING"), "wrong") { // by then the node keeps the output of a crash
+		time.AfterFunc(2*time.Second, func() { panic("can't use " + os.Getenv("GREETING")) })
+	}
+	if _, err := os.Stat("breaks-" + version); err == nil {
+		log.Fatal("this version is broken now")
+	}
 	bot := botnode.New()
 	botnode.Slash(bot, "count", "Count", func(i *botnode.Interaction, _ struct{}) error {
 		n, err := i.KV().Increment("count", 1)
