@@ -183,7 +183,8 @@ func TestDeploysOfAGoBotThatGoWrong(t *testing.T) {
 	s := newGoSite(t, 3)
 	s.run(0, s.firstSetup("root@a root@b root@c"))
 	end := s.startCommands()
-	s.run(5, "GOFLAGS='-buildmode=pie -ldflags=-I=/lib/no-such-loader' botnode deploy", "putting build")
+	const withoutLoader = `GOFLAGS="'-ldflags=-buildmode=pie -I=/lib/no-such-loader'"`
+	s.run(5, withoutLoader+" botnode deploy", "putting build")
 	s.runs("first", greeting)
 
 	s.writeVersion("second")
