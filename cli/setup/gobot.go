@@ -91,11 +91,11 @@ func (b *GoBot) checkHosts(ctx context.Context) error {
 		return missing
 	}
 	nodes := newRolling(b.r)
-	if nodes.observeAll(ctx); nodes.hadQuorum {
-		return missing
+	if err := nodes.observeAll(ctx); err != nil || nodes.hadQuorum {
+		return cmp.Or(err, missing)
 	}
 	b.r.printf("note: the bot is down, so this goes on without a host: %s\n  %s\n", missing.Error(), errs.Hint(missing))
-	return ctx.Err()
+	return nil
 }
 
 // Close ends the connections to the nodes.

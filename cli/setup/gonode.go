@@ -41,6 +41,8 @@ type goNode struct {
 	isReady   bool // it has caught up, so it counts toward the majority
 	isLeader  bool
 	status    api.Status
+	// isChangedByOther says that another command has given the host a record since this one last did, or looked.
+	isChangedByOther bool
 }
 
 func (n *goNode) markRestarted() { *n = goNode{machine: n.machine, restartedAt: time.Now()} }
@@ -53,13 +55,15 @@ func (n *goNode) isRestarted() bool { return !n.restartedAt.IsZero() }
 // observe looks at a node again. Only systemd can tell a process that has died from one that is slow to start.
 func (r *run) observe(ctx context.Context, n *goNode) {
 	*n = goNode{machine: n.machine, isDue: n.isDue, restartedAt: n.restartedAt, pid: n.pid, hasCrashed: n.hasCrashed}
-	const show = `systemctl show -p ActiveState -p ExecMainPID "$1" | tr = ' '`
-	out, err := output(ctx, n.host, ssh.Script{Text: show, Args: []string{n.instance.Name()}, Root: true})
+	// The records are read last, so a restart by another command never shows without that command's record.
+	const show = `systemctl show -p ActiveState -p ExecMainPID "$service" | tr = ' '; echo "records $(records_sum)"`
+	out, err := output(ctx, n.host, ssh.Script{Text: n.script("records") + show, Root: true})
 	state := cmp.Or(valuesOf(out, "ActiveState")...)
 	if err != nil || state == "" {
 		return
 	}
 	n.isReached = true
+	n.isChangedByOther = cmp.Or(valuesOf(out, "records")...) != n.recordsSum
 	n.isDown = state != "active"
 	if n.isRestarted() {
 		pid, _ := strconv.Atoi(cmp.Or(valuesOf(out, "ExecMainPID")...)) // 0 if systemd has forgotten it

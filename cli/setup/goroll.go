@@ -58,8 +58,8 @@ func (g *rolling) nodesThat(are func(*goNode) bool) []*goNode {
 
 func (g *rolling) first(is func(*goNode) bool) *goNode { return cmp.Or(g.nodesThat(is)...) }
 
-// observeAll looks at all nodes at once.
-func (g *rolling) observeAll(ctx context.Context) {
+// observeAll looks at all nodes at once. It fails if another command is changing them.
+func (g *rolling) observeAll(ctx context.Context) error {
 	var all sync.WaitGroup
 	for _, n := range g.nodes {
 		g.tunnelTo(n.machine) // the goroutines only read the map of tunnels
@@ -72,6 +72,11 @@ func (g *rolling) observeAll(ctx context.Context) {
 	if g.isTrial {
 		g.failed = g.first(func(n *goNode) bool { return n.hasCrashed })
 	}
+	if changed := g.first(func(n *goNode) bool { return n.isChangedByOther }); changed != nil {
+		err := fmt.Errorf("%w: another command has changed the bot on %s meanwhile", errs.ErrRefused, changed.host)
+		return errs.WithHint(err, "let that command finish")
+	}
+	return ctx.Err()
 }
 
 // unsteady returns the nodes that the cluster can't count on yet.
@@ -101,14 +106,14 @@ func (g *rolling) next(elapsed time.Duration) *goNode {
 func (g *rolling) restartAll(ctx context.Context) error {
 	begun := time.Now()
 	for progressed := begun; ; {
-		g.observeAll(ctx)
+		if err := g.observeAll(ctx); err != nil {
+			return err
+		}
 		isDone := g.first(func(n *goNode) bool { return n.isDue }) == nil && len(g.unsteady()) == 0
 		fresh := g.first(func(n *goNode) bool { return n.isRestarted() && n.isReady })
 		unreached := g.first(func(n *goNode) bool { return !n.isReached })
 		var err error
 		switch next := g.next(time.Since(begun)); {
-		case ctx.Err() != nil:
-			return ctx.Err()
 		case g.failed != nil:
 			return fmt.Errorf("%w on %s: its process has ended", ErrStart, g.failed.host)
 		case g.isTrial && !g.hasRequirements && fresh != nil:
@@ -192,7 +197,10 @@ func (g *rolling) watch(ctx context.Context, duration time.Duration) error {
 		if err := pause.For(ctx, observeEvery); err != nil {
 			return err
 		}
-		if g.observeAll(ctx); g.failed != nil {
+		if err := g.observeAll(ctx); err != nil {
+			return err
+		}
+		if g.failed != nil {
 			return fmt.Errorf("%w on %s", ErrCrash, g.failed.host)
 		}
 	}

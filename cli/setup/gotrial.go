@@ -52,7 +52,9 @@ func (b *GoBot) change(ctx context.Context, target goTarget) error {
 func (g *rolling) prepare(ctx context.Context) error {
 	hosts := g.found.machines
 	target := g.target
-	g.observeAll(ctx)
+	if err := g.observeAll(ctx); err != nil {
+		return err
+	}
 	for _, n := range g.nodes {
 		// A build with a newer botnode would otherwise change the data's format, which the previous build can't read.
 		target.holdRules = max(target.holdRules, n.status.Rules)

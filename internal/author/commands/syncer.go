@@ -20,6 +20,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/author/restclient"
 	"github.com/botnode/botnode/internal/base/pause"
@@ -83,6 +84,8 @@ func (s *Syncer) Run(ctx context.Context) {
 			retry = registerRetry
 		case errors.Is(err, shard.ErrNotFresh): // normal for a moment after an election
 			wait = registerNotFresh
+		case errors.Is(err, rest.ErrNoToken): // normal during a setup, and otherwise a problem of its own
+			wait = registerRetry
 		case ctx.Err() == nil:
 			wait = retry
 			retry = min(2*retry, registerRetryMax)
