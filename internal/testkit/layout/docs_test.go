@@ -131,3 +131,15 @@ func TestVersionsHaveNames(t *testing.T) {
 		}
 	}
 }
+
+// TestNoPageOffersWhatIsNotPublished: until a maintainer owns the name, a package that has it may be anybody's.
+func TestNoPageOffersWhatIsNotPublished(t *testing.T) {
+	offer := regexp.MustCompile(`botnode\S*@latest|/releases/(download|latest)|` +
+		`(go get|go install|git clone) \S*github\.com/botnode|` +
+		`(npm (install|i)|npx|pipx? install|uvx|docker pull)( -g| --global| -U)? botnode\b`)
+	for name, text := range manualPages(t) {
+		if found := offer.FindString(text); found != "" {
+			t.Errorf("%s offers %q, which isn't published", name, found)
+		}
+	}
+}
