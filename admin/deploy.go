@@ -15,6 +15,7 @@ import (
 	"github.com/botnode/botnode/admin/filelist"
 	"github.com/botnode/botnode/admin/internal/wire"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/hosts/project"
 	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
@@ -63,6 +64,9 @@ func (r releaseRoutes) listSums(q *request) error {
 	}
 	for f := range current.Set.All() {
 		out.CurrentPaths = append(out.CurrentPaths, f.Path)
+	}
+	if file := current.Set.Get(project.FileName); file != nil {
+		out.Project = project.IDIn(file.Reader())
 	}
 	out.Command = current.Command
 	if len(out.Command) == 0 && r.ownCommand != nil {

@@ -29,7 +29,7 @@ func (r errorRoutes) list(q *request) error {
 		ofOtherHandler := handler != "" && g.Latest.Handler != handler && !hasInterrupted(&g, handler)
 		return ofOtherBot || ofOtherHandler
 	})
-	if !q.seesText() {
+	if !q.seesOutput() {
 		for i := range groups {
 			groups[i].Cause = api.HiddenText
 			hideError(&groups[i].Latest)

@@ -18,12 +18,16 @@ type noLogs struct{}
 
 func (noLogs) Read(context.Context, string, api.LogsQuery) (api.Logs, error) { return api.Logs{}, nil }
 
-func TestLogsNeedTheRightOperator(t *testing.T) {
+func TestLogsAndErrorsNeedTheRightOperatorOrDeploy(t *testing.T) {
 	t.Parallel()
 	backend := withTokens(t).backend()
 	backend.Logs = noLogs{}
 	base := serve(t, ServerOptions{Backend: backend})
-	for token, want := range map[string]error{"r": errs.ErrForbidden, "o": nil} {
+	for token, want := range map[string]error{"r": errs.ErrForbidden, "o": nil, "d": nil} {
+		list := ask(t, http.MethodGet, base+"/v1/errors", "", "Authorization", "Bearer "+ofCluster(token))
+		if isHidden := strings.Contains(list.body, api.HiddenText); isHidden != (want != nil) {
+			t.Errorf("token %s gets the errors %s", token, list.body)
+		}
 		_, err := (&api.Client{BaseURL: base, Token: ofCluster(token)}).Logs(t.Context(), api.LogsQuery{})
 		if !errors.Is(err, want) {
 			t.Errorf("token %s: got %v, want %v", token, err, want)

@@ -90,7 +90,7 @@ func (s *Server) routes() []route {
 		{"PUT /kv/{key...}", fsm.AdminOperate, putKV},
 		{"DELETE /kv/{key...}", fsm.AdminOperate, deleteKV},
 		{"GET /events", fsm.AdminOperate, getEvents},
-		{"GET /logs", fsm.AdminOperate, logRoutes{b.Logs}.get},
+		{"GET /logs", fsm.AdminOperateOrDeploy, logRoutes{b.Logs}.get},
 		{"GET /why", fsm.AdminRead, whyRoutes{b.Explainer}.get},
 		{"GET /config", fsm.AdminRead, getConfig},
 		{"PUT /config", fsm.AdminOperate, putConfig},

@@ -11,12 +11,12 @@ import (
 	"github.com/botnode/botnode/internal/diagnostics/errpattern"
 )
 
-// seesText reports whether the sender may read events. The same right is needed to read errors and a worker's output,
-// because they may quote an event.
+// seesText reports whether the sender may read events. The same right is needed to read the errors of dead letters and
+// stories, because they may quote an event.
 func (q *request) seesText() bool { return q.needs(fsm.AdminOperate) == nil }
 
-// seesOutput reports whether the sender may read the last lines that a worker has printed. Beyond seesText, the deploy
-// right is enough: whoever deploys needs those lines, and could deploy code that reads the events anyway.
+// seesOutput reports whether the sender may read what a worker has printed, and the list of errors. Beyond seesText,
+// the deploy right is enough: whoever deploys needs both, and could deploy code that reads the events anyway.
 func (q *request) seesOutput() bool { return q.needs(fsm.AdminOperateOrDeploy) == nil }
 
 // errorText returns a handler's error as the caller may see it.

@@ -16,6 +16,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/internal/input/suggest"
 	"github.com/botnode/botnode/internal/input/userinput"
 	"github.com/botnode/botnode/worker/link"
@@ -25,6 +26,8 @@ import (
 type botKey struct {
 	name  string
 	usage string
+	// unset describes what holds if the key isn't set. It is "" if fsm.DefaultConfig or a flag has that value.
+	unset string
 	// set puts the value into a configuration. set is nil for a key that is local to this node, or that uses decode.
 	set func(c botConfig, value string) error
 	// decode reads a structured value.
@@ -47,7 +50,7 @@ var botKeyTable = append([]botKey{
 	{name: "token_file", usage: "file with the bot's Discord token; local to this node, not replicated"},
 	{name: "discord_api", usage: "base URL of Discord's REST API", set: setAPI,
 		effect: "immediately for REST requests; for the gateway, when a shard next starts a new session"},
-	{name: "intents", usage: "gateway intents: a list of names, all, privileged, none, " +
+	{name: "intents", unset: valueDefault, usage: "gateway intents: a list of names, all, privileged, none, " +
 		"or default (the unprivileged intents plus those that the handlers need)", set: setIntents,
 		effect: "one shard at a time: " +
 			"each shard logs in to Discord again, and keeps its old session until the new one is ready"},
@@ -62,42 +65,45 @@ var botKeyTable = append([]botKey{
 		"move shards and the worker back to their preferred node once it has stayed up for failback_after",
 		set: setFailback, effect: effectImmediate},
 	{name: "failback_after", set: setFailbackAfter, effect: effectImmediate,
-		usage: "how long a preferred node must stay up before the bot moves back to it (default 10s); " +
+		usage: "how long a preferred node must stay up before the bot moves back to it; " +
 			"doubles if it keeps failing"},
 	{name: "follow_worker", set: setFollowWorker, effect: effectImmediate,
 		usage: "in a cluster with one bot, move the shards and the leadership to the node of its worker, " +
-			"unless the worker is spread (default true)"},
+			"unless the worker is spread"},
 	{name: "retain_bytes",
 		usage: "total size of the recent events kept for clients of the event stream, in bytes or with a unit, " +
 			"such as 64MiB",
 		set: setSize(func(c *fsm.Config, n int64) { c.RetainBytes = n }), effect: effectImmediate},
 	{name: "retain_time", set: setRetainTime, effect: "within ten minutes",
+		unset: "30d, or 23d with --backup-daily",
 		usage: "how long events, dead letters and cached messages are kept at most: " +
-			"1d or more, off (no limit), or default (30d, or 23d with --backup-daily)"},
+			"1d or more, off (no limit), or default"},
 	{name: "catch_up_bytes", usage: "maximum total size of the events that each node queues for a worker; " +
-		"at least 64KiB. 0 means the default, 128MiB or five minutes of events, whichever is more",
-		set: setCatchUpBytes, effect: effectImmediate},
-	{name: "catch_up_time", usage: "how long unhandled events stay queued for a worker; 0 means the default, 24h",
-		set: setCatchUpTime, effect: effectImmediate},
-	{name: "worker_parts", set: setWorkerParts, effect: "the worker is restarted",
+		"at least 64KiB. 0 means the default",
+		unset: "128MiB, or five minutes' worth if more",
+		set:   setCatchUpBytes, effect: effectImmediate},
+	{name: "catch_up_time", usage: "how long unhandled events stay queued for a worker; 0 means the default",
+		unset: "24h", set: setCatchUpTime, effect: effectImmediate},
+	{name: "worker_parts", unset: "off", set: setWorkerParts, effect: "the worker is restarted",
 		usage: "run a sharded worker on all nodes: manager (spread the children of its sharding manager), " +
 			"PARTS or PARTS/SHARDS (start the program once for each range of shards), or off"},
-	{name: link.KeyMaxMemory, set: setMaxMemory, effect: effectImmediate,
+	{name: link.KeyMaxMemory, unset: "off", set: setMaxMemory, effect: effectImmediate,
 		usage: "restart the worker in order when its processes use more memory than this, such as 500MiB; or off"},
 	{name: link.KeyRestartAt, set: setRestartAt, effect: "at its next time, in UTC unless CRON_TZ=ZONE precedes it",
+		unset: "off",
 		usage: "restart the worker in order at the times of a cron expression, such as \"0 4 * * *\" (UTC) or " +
 			"\"CRON_TZ=Europe/Berlin 0 4 * * *\"; or off"},
-	{name: "interrupted_notice", effect: effectImmediate,
+	{name: "interrupted_notice", unset: strconv.Quote(deferral.Interrupted.DefaultText()), effect: effectImmediate,
 		set: setNotice(func(c *fsm.Config, text string) { c.InterruptedNotice = text }),
 		usage: "what a user is told if the worker's process ends before it has answered the user's command: " +
 			"a text, off, or default"},
-	{name: "dead_menu_notice", effect: effectImmediate,
+	{name: "dead_menu_notice", unset: strconv.Quote(deferral.DeadMenu.DefaultText()), effect: effectImmediate,
 		set: setNotice(func(c *fsm.Config, text string) { c.DeadMenuNotice = text }),
 		usage: "what a user is told if no listener answers a click on a menu from before the worker's restart: " +
 			"a text, off, or default"},
-	{name: "event_delay", set: setEventDelay, effect: effectImmediate,
+	{name: "event_delay", unset: "100ms", set: setEventDelay, effect: effectImmediate,
 		usage: "how long an event may wait to be batched with others: up to 1s, off, or default " +
-			"(100ms, and no wait for a message that the bot is likely to answer)"},
+			"(which doesn't delay a message that the bot is likely to answer)"},
 	{name: "max_attempts", usage: "number of attempts to handle an event before it is set aside as a dead letter",
 		set: setNumber(func(c *fsm.Config, n int64) { c.MaxAttempts = int(n) }), effect: effectImmediate},
 	{name: "identify_reserve",
@@ -109,13 +115,13 @@ var botKeyTable = append([]botKey{
 			"0 means Discord's limit, or a proportional share of it if this cluster runs only some of the bot's shards",
 		set: setNumber(func(c *fsm.Config, n int64) { c.RESTPerSecond = int(n) }), effect: effectImmediate},
 	{name: "journal", usage: "event types that the cluster stores even if no handler or proxy client subscribes " +
-		"to them (default: all except TYPING_START and PRESENCE_UPDATE)", set: setJournal,
+		"to them", unset: "all but TYPING_START and PRESENCE_UPDATE", set: setJournal,
 		effect: "immediately, for new events"},
 	{name: "presence", usage: "the bot's status and activities, as a Discord presence object", decode: decodePresence,
-		effect: "immediately, in existing sessions"},
+		unset: "none", effect: "immediately, in existing sessions"},
 	{name: "caches", usage: "what each cache keeps: on, off, or {max: N, max_bytes: N, filter: \"...\"}; " +
 		"for example {members: {max: 100000, filter: \"user.bot == false\"}}",
-		decode: decodeCaches,
+		unset: "all on, but messages and presences", decode: decodeCaches,
 		effect: "immediately for new objects, and gradually for cached ones (see `botnode cache stats`)"},
 }, overridingKeys()...)
 
@@ -132,6 +138,27 @@ func botKeys() []string {
 		names = append(names, k.name)
 	}
 	return names
+}
+
+// keyDefaults returns the default of each key that `config get` lists, for that command and for the reference.
+func keyDefaults() map[string]string {
+	defaults := make(map[string]string)
+	for _, line := range configLines(fsm.DefaultConfig()) {
+		defaults[line.key] = line.value
+	}
+	flags := startFlags()
+	for _, k := range overridingKeys() {
+		defaults[k.name] = flags.Lookup(strings.ReplaceAll(k.name, "_", "-")).Value.String()
+	}
+	for _, k := range botKeyTable {
+		if k.unset != "" {
+			defaults[k.name] = k.unset
+		}
+	}
+	for _, k := range secretURLKeys {
+		defaults[k.name] = fsm.WebhookOff
+	}
+	return defaults
 }
 
 // apply puts a section of the file into a configuration.

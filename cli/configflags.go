@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/input/userinput"
 	"github.com/botnode/botnode/node/status"
 	"github.com/botnode/botnode/worker/link"
@@ -99,13 +98,14 @@ func (p *printer) warnOfOverridden(variables map[string]string) {
 func (a configCommands) getCommand() *cobra.Command {
 	return query(a.caller, &cobra.Command{
 		Use: "get [KEY...]", Short: "List the values in force, and where each comes from", Args: cobra.ArbitraryArgs,
-		Long: "List the values in force. A key like worker_reruns that isn't set for the bot has the value of each " +
-			"node's flag, or its default. The URLs of alert_webhook and heartbeat_url are never shown.",
+		Long: "List all settings with the values in force. A key like worker_reruns that isn't set for the bot " +
+			"has the value of each node's flag, or its default. " +
+			"The URLs of alert_webhook and heartbeat_url are never shown.",
 		Example: "  botnode config get\n  botnode config get worker_reruns",
 	}, settingsInForce, a.showSettings)
 }
 
-// settingsInForce returns the values of some keys, or without any of all keys that have one.
+// settingsInForce returns the values of some keys, or without any of all keys.
 func settingsInForce(ctx context.Context, client *api.Client, keys []string) ([]api.Setting, error) {
 	known := settableKeys()
 	for _, key := range keys {
@@ -134,8 +134,23 @@ func settingsInForce(ctx context.Context, client *api.Client, keys []string) ([]
 			all = append(all, api.Setting{Key: line.key, Value: line.value})
 		}
 	}
+	all = withDefaults(all)
 	slices.SortStableFunc(all, func(x, y api.Setting) int { return strings.Compare(x.Key, y.Key) })
 	return selectSettings(all, keys), nil
+}
+
+// withDefaults gives each setting its default, and adds the keys that aren't set, with valueDefault.
+func withDefaults(all []api.Setting) []api.Setting {
+	defaults := keyDefaults()
+	for key := range defaults {
+		if !slices.ContainsFunc(all, func(s api.Setting) bool { return s.Key == key }) {
+			all = append(all, api.Setting{Key: key, Value: valueDefault})
+		}
+	}
+	for i := range all {
+		all[i].Default = defaults[all[i].Key]
+	}
+	return all
 }
 
 // selectSettings returns the settings of some keys, or all without any. A key that has no value gets valueDefault.
@@ -162,15 +177,16 @@ const widestValue = 40
 
 func (a configCommands) showSettings(all []api.Setting) {
 	t := newTable(a.style, "key", "value", "from")
-	defaults := startFlags()
 	for _, s := range all {
 		from := "the bot's configuration"
-		flag := defaults.Lookup(strings.ReplaceAll(s.Key, "_", "-"))
-		isDefault := s.Value == fsm.WebhookOff || (flag != nil && s.Value == flag.Value.String())
+		value := s.Value
 		switch {
+		case s.Value == valueDefault && s.Default != "":
+			value = s.Default
+			from = "the default"
 		case s.Value == valueDefault:
 			from = "not set"
-		case len(s.Nodes) > 0 && isDefault:
+		case len(s.Nodes) > 0 && s.Value == s.Default:
 			from = "the default, on " + strings.Join(s.Nodes, ", ")
 		case len(s.Nodes) > 0:
 			from = "the flag, on " + strings.Join(s.Nodes, ", ")
@@ -178,7 +194,6 @@ func (a configCommands) showSettings(all []api.Setting) {
 		if s.Running != "" {
 			from += "; the running bot has " + s.Running + " until `botnode restart`"
 		}
-		value := s.Value
 		if len(all) > 1 && utf8.RuneCountInString(value) > widestValue {
 			value = fmt.Sprintf("%.*s...", widestValue, value)
 			from += "; `botnode config get " + s.Key + "` shows all"

@@ -115,7 +115,8 @@ func (a deployCommands) deploy() *cobra.Command {
 	fs.BoolVar(&o.LeaveFiles, "leave-files", false,
 		"replace files that the bot has changed with the release's, and move the bot's to botnode-aside; "+
 			"also allows the release to move or remove such files")
-	yes := fs.Bool("yes", false, "deploy although the folder has the Discord token of another bot, as of one for tests")
+	yes := fs.Bool("yes", false,
+		"deploy although the folder has the Discord token of another bot, as of one for tests, or another project's id")
 	watch := fs.Duration("watch", 0, "how long to watch the release for crashes, at most until its trial ends")
 	addWaitFlags(fs)
 	return a.deploying(c, func(ctx context.Context, n *anyNode, args []string) (any, error) {
@@ -142,7 +143,7 @@ func (a deployCommands) deploy() *cobra.Command {
 		}
 		r.warnOfOverlap(r.before.Worker.OverlapUnsafe)
 		o.Install, o.Build = r.shellCommands(fs)
-		plan := deployPlan{printer: n.printer, answers: a.answers(), list: &r.list, options: &o}
+		plan := deployPlan{printer: n.printer, answers: a.answers(), list: &r.list, options: &o, allowsOtherBot: *yes}
 		plan.isProjectsCluster = a.isForSetup || a.target.botFolder != ""
 		if fs.Changed("secrets") {
 			plan.sendsSecrets = secrets
@@ -154,7 +155,7 @@ func (a deployCommands) deploy() *cobra.Command {
 			return nil, err
 		}
 		if o.Migrate != "" {
-			r.migration = &migrationLog{printer: n.printer}
+			r.migration = &migrationLog{printer: n.printer, noReplay: r.restart.noReplay}
 		}
 		r.restart.cure = "; `botnode rollback` goes back now"
 		result, err := r.follow(ctx, *watch)
@@ -169,6 +170,9 @@ func (a deployCommands) deploy() *cobra.Command {
 func (r *rollout) deploy(ctx context.Context, from pack.Options, plan *deployPlan) error {
 	base, err := r.pack(ctx, from)
 	if err == nil {
+		if err := plan.checkProject(from.Dir, &base); err != nil {
+			return err // without the notes below, which would compare the folder with another bot's files
+		}
 		err = plan.fitTo(&base)
 	}
 	if err == nil {
@@ -180,6 +184,8 @@ func (r *rollout) deploy(ctx context.Context, from pack.Options, plan *deployPla
 	}
 	if r.packed != nil {
 		r.showLeftOut(&base, slices.Concat(plan.secrets, plan.offered, r.explainEnvFile(ctx, plan)))
+		r.warnOfUnsentSettings(ctx, plan)
+		r.warnOfEcosystemFile(&base)
 	}
 	if err != nil {
 		return err

@@ -19,7 +19,7 @@ import (
 	"github.com/botnode/botnode/internal/workerfiles/filekind"
 )
 
-// This file keeps the copy of a bot's folder, which has become another bot, from replacing the first bot's code.
+// This file keeps the folder of one bot from replacing the code of another.
 
 // folderBot is a bot whose token is in a folder.
 type folderBot struct {
@@ -118,4 +118,20 @@ func (a deployCommands) confirmBot(ctx context.Context, c *api.Client, plan *dep
 		}
 	}
 	return nil
+}
+
+// checkProject refuses a folder of another project than the one that the cluster runs, unless the cluster was found by
+// the folder's project file. Variables that name a cluster often stay in a shell after a change of folder.
+func (p *deployPlan) checkProject(dir string, base *api.ReleaseSums) error {
+	if p.isProjectsCluster || p.allowsOtherBot || base.Project == "" {
+		return nil
+	}
+	file, err := project.Find(dir)
+	if err != nil || file.ID == base.Project {
+		return nil //nolint:nilerr // a folder without a valid project file has no id to compare
+	}
+	err = fmt.Errorf("%w: nothing was changed, because the cluster runs another bot: its project has the id %s, "+
+		"and %s has %s", errs.ErrRefused, visible(base.Project), visible(file.Path()), file.ID)
+	return errs.WithHint(err, "check --http, BOTNODE_HTTP, and BOTNODE_ADMIN_TOKEN or its file, which may be left "+
+		"from the other bot; to replace that bot with this folder, pass --yes")
 }

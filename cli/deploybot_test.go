@@ -68,3 +68,16 @@ func TestADeployWithAnotherBotsTokenAsks(t *testing.T) {
 		}
 	}
 }
+
+func TestADeployFromAnotherProjectIsRefused(t *testing.T) {
+	onDeployBed(t, func(b *deployBed) {
+		other := t.TempDir()
+		writeInto(t, b.dir, project.FileName+"=id: firstbot\nhosts: [a]\n")
+		writeInto(t, other, project.FileName+"=id: secondbot\nhosts: [a]\n", "bot.js=other", "config.json={}")
+		b.during(b.serves(1, 0), "deploy "+b.dir, 0)
+		b.run("deploy --secrets "+other, 1, "nothing was changed", "id firstbot, and .* has secondbot", "BOTNODE_HTTP")
+		b.during(b.serves(2, 1), "deploy "+b.dir, 0, "release 2 serves")
+		b.during(b.serves(3, 2), "deploy --yes "+other, 0, "release 3 serves")
+		b.run("deploy "+b.dir, 1, "id secondbot, and .* has firstbot")
+	})
+}

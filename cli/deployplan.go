@@ -30,6 +30,8 @@ type deployPlan struct {
 	sendsSecrets *bool
 	// isProjectsCluster says that the cluster was found by the project file.
 	isProjectsCluster bool
+	// allowsOtherBot is the value of --yes.
+	allowsOtherBot bool
 
 	secrets []string // the files to put among the replicated files
 	offered []string // the files that the user was told of as possible secrets

@@ -47,11 +47,12 @@ func reference(extra []*cobra.Command) string {
 	section("start: seeds of the bot's configuration", "These set the initial configuration of a new bot. Once the bot exists, change it with `botnode config`.", scopeSeed)
 	section("run", "Pass the client key in `BOTNODE_CLIENT_KEY` or `--client-key-file`.", scopeRun)
 	section("Every command that speaks to a node", "Pass the admin token in `BOTNODE_ADMIN_TOKEN` or `BOTNODE_ADMIN_TOKEN_FILE`.", scopeGlobal)
-	b.WriteString("\n## A bot's section in the file\n\nThese keys go under `bots: NAME:`. `start` uses them for a new bot, and `config apply` for an existing one.\n\n| key | |\n|---|---|\n")
+	b.WriteString("\n## A bot's section in the file\n\nThese keys go under `bots: NAME:`. `start` uses them for a new bot, and `config apply` for an existing one.\n\n| key | default | |\n|---|---|---|\n")
+	defaults := keyDefaults()
 	for _, k := range botKeyTable {
-		fmt.Fprintf(&b, "| `%s` | %s |\n", k.name, pipes(k.usage))
+		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", k.name, defaults[k.name], pipes(k.usage))
 	}
-	fmt.Fprintf(&b, "| `%s` | your own settings for this bot, which override the top-level `%s:`; local to this node, not replicated |\n", appKey, appKey)
+	fmt.Fprintf(&b, "| `%s` | | your own settings for this bot, which override the top-level `%s:`; local to this node, not replicated |\n", appKey, appKey)
 	commandTables(&b, newApp(Options{Extra: extra}).root)
 	b.WriteString("\n## The admin API\n\nRoutes are under `/v1`. Each requires a right of the admin token: operator includes read, and admin includes both. deploy includes read, and no other right includes deploy. " +
 		"Changing the Discord API address, or passing a session to `connect`, also requires admin, because the bot's token is sent to that address. " +

@@ -51,11 +51,30 @@ type restartProgress struct {
 	*printer
 	// cure is advice that is appended to each reminder that no process serves. By default it names the logs.
 	cure string
+	// noReplay is api.Worker.NoReplay.
+	noReplay bool
 
 	told       api.RestartStep // what the last line was about
 	pausedAt   time.Time       // when it was first seen that no process serves
 	toldAt     time.Time
 	waitEndsAt time.Time // when the wait for a quiet moment ends at the latest
+}
+
+// noReplayText says what becomes of the events that come while no process runs, if api.Worker.NoReplay is set.
+const noReplayText = "skipped, because worker_replay is none"
+
+// showWorker is show for the restart in a worker's status.
+func (p *restartProgress) showWorker(w *api.Worker) {
+	p.noReplay = w.NoReplay
+	p.show(w.Restart)
+}
+
+// pauseText says what it means for users that no process serves.
+func (p *restartProgress) pauseText() string {
+	if p.noReplay {
+		return "no process serves: until the new one has logged in, commands fail, and events are " + noReplayText
+	}
+	return "no process serves: users are waiting for the new one, and their events are kept"
 }
 
 // show prints a line if there is news. step is nil while nothing is being replaced.
@@ -76,7 +95,7 @@ func (p *restartProgress) show(step *api.RestartStep) {
 	switch {
 	case paused && p.pausedAt.IsZero():
 		p.pausedAt = time.Now()
-		p.printf("no process serves: users are waiting for the new one, and their events are kept\n")
+		p.printf("%s\n", p.pauseText())
 	case paused && time.Since(p.toldAt) >= pauseReminderEvery:
 		cure := cmp.Or(p.cure, "; `botnode logs` shows its output")
 		p.printf("users have been waiting for %s: %s%s\n",

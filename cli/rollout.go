@@ -77,7 +77,18 @@ func newRollout(ctx context.Context, n *anyNode) (*rollout, error) {
 	r.restart.printer = n.printer
 	err := r.askStartingNode(ctx, isStarting, r.readList)
 	r.before = r.list
+	if err == nil {
+		r.readReplay(ctx)
+	}
 	return r, err
+}
+
+// readReplay finds out what the rollout has to say of the events during the restart.
+func (r *rollout) readReplay(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, answerWait)
+	defer cancel()
+	w, _ := r.client.Worker().Status(ctx) // there may be no worker yet
+	r.restart.noReplay = w.NoReplay
 }
 
 // isStarting reports whether an error is the answer of a node that isn't ready for requests yet.

@@ -29,7 +29,8 @@ func (a workerCommands) stop() *cobra.Command {
 			"It stays stopped through restarts of nodes, failovers and deploys, until `botnode resume`. " +
 			"The nodes keep running, and stay connected to Discord.\n\n" +
 			"Meanwhile a slash command, a click or a form gets a private notice, and is never run. " +
-			"Other events wait for the bot, up to the settings catch_up_time and catch_up_bytes. " +
+			"Other events wait for the bot, up to the settings catch_up_time and catch_up_bytes, " +
+			"unless worker_replay is none. " +
 			"To change the notice or the choice about events, run the command again.\n\n" +
 			"Returns when the bot's process has ended, and its replicated files are committed. " +
 			"Exits with 3 on timeout. The stop continues if the command is interrupted.",
@@ -138,6 +139,9 @@ func resumeText(w *api.Worker) string {
 	if w.Stop.DropsEvents {
 		return text + "the events of that time are dropped"
 	}
+	if w.NoReplay {
+		return text + "the events of that time are " + noReplayText
+	}
 	text += "the bot first gets what has waited: " + plural.Of(int(waitingEvents(w)), "event") +
 		", except those that worker_replay skips"
 	if w.Stop.Lost > 0 {
@@ -178,6 +182,9 @@ func stopEffects(s style, w *api.Worker) []painted {
 	}
 	if stop.DropsEvents {
 		return append(lines, "other events are dropped")
+	}
+	if w.NoReplay {
+		return append(lines, "other events are "+noReplayText)
 	}
 	lines = append(lines, visible(fmt.Sprintf("other events wait (%d so far, %s); the newest are kept, up to %s or %s",
 		waitingEvents(w), bytesText(uint64(stop.QueueBytes)),

@@ -3,6 +3,7 @@ package cli
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/botnode/botnode/fsm"
 )
@@ -110,5 +111,31 @@ func TestDeployToAStoppedBot(t *testing.T) {
 			b.awaitStart(4)
 			b.commit(&fsm.UpdateCopy{ConsumerRef: theWorker, ID: 4, State: fsm.CopyGone, Why: "exit 1", Failed: true})
 		}, "resume", 5, "release 4 has failed, and is rolled back: joe: exit 1")
+	})
+}
+
+func TestWithoutAReplayNoCommandSaysThatEventsAreKept(t *testing.T) {
+	onDeployBed(t, func(b *deployBed) {
+		const skipped = "skipped, because worker_replay is none"
+		b.during(b.serves(1, 0), "deploy "+b.dir, 0)
+		b.as("ops")
+		b.run("config set worker_replay=none", 0)
+		b.as("ci")
+		startSlowly := func(id uint64) {
+			b.offer(id)
+			b.awaitStart(id)
+			b.end(id-1, fsm.CopyGone, "")
+			time.Sleep(3 * time.Second) // on the virtual clock: so long, no process serves
+			b.ready(id)
+		}
+		b.during(func() { startSlowly(2) }, "restart", 0, "commands fail, and events are "+skipped)
+		b.during(func() {
+			b.install(fsm.InstallDone)
+			startSlowly(3)
+		}, "deploy "+b.dir, 0, "commands fail, and events are "+skipped)
+		b.offer(4)
+		b.during(b.endsAtStop(3), "stop", 0, "other events are "+skipped)
+		b.run("status", 0, "other events are "+skipped)
+		b.during(func() { b.ready(4) }, "resume", 0, "the events of that time are "+skipped)
 	})
 }

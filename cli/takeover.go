@@ -87,7 +87,7 @@ func (a shardCommands) followWorkerTo(ctx context.Context, c *api.Client, to str
 			a.warnf("the worker hasn't moved: %s\n", visible(obstacle))
 			return nil
 		}
-		progress.show(w.Restart)
+		progress.showWorker(&w)
 		if err := pause.For(ctx, restartEvery); err != nil {
 			return err
 		}

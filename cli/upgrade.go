@@ -26,7 +26,7 @@ func (a nodeCommands) upgrade() *cobra.Command {
 			a.printf("nothing to finalize: data format (rules version) %d is already active\n", res.Rules)
 		default:
 			a.printf("data format (rules version) %d is now active (was %d); "+
-				"remove --hold-rules from the nodes' settings\n",
+				"if you have set --hold-rules yourself, remove it from the nodes' settings\n",
 				res.Rules, res.Before)
 		}
 		return nil

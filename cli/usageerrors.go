@@ -50,14 +50,22 @@ var pm2Commands = map[string]string{
 	"save":     "nothing needs saving, since the cluster keeps its state on disk",
 }
 
+// misplacedCommands says where to find what people look for at the top level.
+var misplacedCommands = map[string]string{
+	"restore":   "`botnode files restore` puts back the bot's files, and `botnode backup restore` the whole state",
+	"install":   "`botnode setup` installs botnode and the bot on your servers",
+	"uninstall": "`botnode setup --uninstall` saves the bot, and removes it from its servers",
+	"remove":    hintRemove,
+	"rm":        hintRemove,
+}
+
+const hintRemove = "`botnode setup --remove HOST` takes a server out of the cluster, " +
+	"and `botnode setup --uninstall` saves and removes the bot; without setup, see `botnode node remove`"
+
 // unknownCommandError returns the error for an unknown command.
 func unknownCommandError(cmd *cobra.Command, word string) error {
-	if ours := pm2Commands[word]; ours != "" && !cmd.HasParent() {
+	if ours := cmp.Or(pm2Commands[word], misplacedCommands[word]); ours != "" && !cmd.HasParent() {
 		return usagef("unknown command %q for %q: %s", word, cmd.CommandPath(), ours)
-	}
-	if word == "restore" && !cmd.HasParent() {
-		return usagef("unknown command %q for %q: `botnode files restore` puts back the bot's files, "+
-			"and `botnode backup restore` the whole state", word, cmd.CommandPath())
 	}
 	if near := suggestCommand(cmd, word); near != "" {
 		return usagef("unknown command %q for %q: did you mean %q?", word, cmd.CommandPath(), near)

@@ -30,6 +30,20 @@ func TestWhyCommand(t *testing.T) {
 	})
 }
 
+func TestWhyFindsACommandByAPartOfItsPath(t *testing.T) {
+	onWorkerBed(t, 0, func(b *workerBed) {
+		_, err := b.lab.Discord().Interact(sim.Interact{
+			Name: "util", Options: []map[string]any{{"type": 1, "name": "remindme"}},
+		})
+		b.must(err)
+		b.must(b.lab.WaitSettled(b.ctx))
+		for _, name := range []string{"util/remindme", "remindme", "/remindme", "util"} {
+			b.run("why --command "+name, 0, "util.remindme")
+		}
+		b.run("why --command remind", 0, "no such event is on record")
+	})
+}
+
 func TestWhyWritesUsersTextAsText(t *testing.T) {
 	t.Parallel()
 	const text = "a\x1b[2J\nb\u202e"

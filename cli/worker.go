@@ -74,7 +74,8 @@ func (a workerCommands) restart() *cobra.Command {
 		Use: "restart", Short: "Restart the worker without losing events", Args: exactly(),
 		Long: "Start a new worker process from the bot's current files, for example to deploy a new version. " +
 			"The old process serves until no menu, form or question is in use, and then exits. " +
-			"Events wait until the new one has loaded. With worker_overlap it starts beside the old one.\n\n" +
+			"Events wait until the new one has loaded, unless worker_replay is none. " +
+			"With worker_overlap it starts beside the old one.\n\n" +
 			"Returns when the new process is active. Exits with 1 if the new process exits first, " +
 			"or with 3 on timeout. The restart continues if the command is interrupted.",
 	}
@@ -115,7 +116,7 @@ func (a workerCommands) restart() *cobra.Command {
 // followStart reports the progress and the outcome of the restart or the resume of a version.
 func (a workerCommands) followStart(ctx context.Context, client *api.Client, version uint64, begun time.Time) error {
 	progress := restartProgress{printer: a.printer}
-	w, err := a.awaitRestart(ctx, client, version, func(w *api.Worker) { progress.show(w.Restart) })
+	w, err := a.awaitRestart(ctx, client, version, progress.showWorker)
 	switch {
 	case err != nil && ctx.Err() != nil:
 		err := fmt.Errorf("no new worker process is active yet; the restart continues: %w", ctx.Err())
@@ -215,6 +216,9 @@ func overlapText(w *api.Worker) string {
 	switch w.Overlap {
 	case api.OverlapNone:
 		how = "the old process exits before the new one starts, and events wait"
+		if w.NoReplay {
+			how = "the old process exits before the new one starts, and the events in between are " + noReplayText
+		}
 	case api.OverlapStart:
 		how = "the new process starts at once, and takes over when the old one has exited"
 	}

@@ -43,7 +43,7 @@ func (a workerCommands) restartPart(ctx context.Context, client *api.Client, nam
 			err := fmt.Errorf("the new process didn't get ready (on %s)", w.Parts[i].Why)
 			return errs.WithHint(err, hintWorkerOutput)
 		}
-		progress.show(w.Restart)
+		progress.showWorker(&w)
 		if err := pause.For(ctx, restartEvery); err != nil {
 			return fmt.Errorf("part %s has no new process yet; its restart continues: %w", asked.Part, err)
 		}

@@ -21,7 +21,7 @@ const (
 type ErrorGroup struct {
 	ID string `json:"id"`
 	// Cause is the error's first line, with placeholders for its ids and numbers. Cause and Latest.Error may quote a
-	// user. So for a token without the operator right, both are replaced by HiddenText, and Latest has no stack.
+	// user. So for a token with only the read right, both are replaced by HiddenText, and Latest has no stack.
 	Cause string   `json:"cause"`
 	Count int      `json:"count"`
 	Nodes []string `json:"nodes"`

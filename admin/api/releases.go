@@ -160,6 +160,8 @@ type ReleaseSums struct {
 	// accepts deploys. Rules is the rules version in force. Older nodes leave out both.
 	Command []string `json:"command,omitempty"`
 	Rules   uint64   `json:"rules,omitempty"`
+	// Project is the id in the current release's botnode-project.yaml, or "".
+	Project string `json:"project,omitempty"`
 }
 
 // DeployOptions describe a new release.

@@ -17,6 +17,8 @@ type Setting struct {
 	Nodes []string `json:"nodes,omitempty"`
 	// Running is an earlier value that a process of the worker keeps until it is restarted, or "".
 	Running string `json:"running,omitempty"`
+	// Default describes the value that holds if nobody sets the key. Only `botnode config get` fills it in.
+	Default string `json:"default,omitempty"`
 }
 
 // SetAlertWebhook sends the bot's alerts to the URL of a Discord webhook, or with "off" nowhere.

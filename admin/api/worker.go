@@ -89,6 +89,8 @@ type Worker struct {
 	// OverlapUnsafe is set if there is a sign that the program loses data when two of its processes overlap. The text
 	// completes the sentence "the program ...".
 	OverlapUnsafe string `json:"overlap_unsafe,omitempty"`
+	// NoReplay means that worker_replay is none, so a new process gets no event from before its login.
+	NoReplay bool `json:"no_replay,omitempty"`
 	// Handover names a timer or a port that the active copy gives up when its successor starts, or is "".
 	Handover string `json:"handover,omitempty"`
 	// Restart says how far a restart has got. It is nil unless a restart is waiting for a quiet moment, or users are

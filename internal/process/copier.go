@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/diagnostics/metrics"
 	"github.com/botnode/botnode/internal/storage/offsite"
@@ -38,6 +39,10 @@ func (p *Process) openCopier() node.Metrics {
 		Cluster: func() string { return p.node.ClusterID() },
 		Holds:   func(ctx context.Context, name string) { p.node.NoteBackupInS3(ctx, name) },
 		Copied:  func() { p.meter.BackupCopied(nil) },
+		SaveFresh: func(ctx context.Context) error {
+			_, err := p.node.Admin().Archive.KeepBackup(ctx, api.OccasionScheduled)
+			return err
+		},
 		Tried: func(err error) {
 			if err != nil {
 				p.meter.BackupCopied(err)

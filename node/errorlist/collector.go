@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/diagnostics/story"
@@ -32,8 +33,10 @@ type Collector struct {
 	// Others gets the records of the events that a lost node has interrupted, if this node has reported them.
 	Others story.Recorder
 
-	mu      sync.Mutex               // guards pending
+	mu      sync.Mutex               // guards pending and selves
 	pending map[string]fsm.ErrorList // by bot
+	// selves are the bots' own user ids. They are copied from the state, for whose lock Record must not wait.
+	selves map[string]discord.Snowflake
 
 	reporting pause.Mutex // guards what follows
 	erased    *uint64     // the last erasure that this node had carried out when take last ran; nil before
@@ -51,7 +54,9 @@ func (c *Collector) Record(r *story.Record) {
 
 func (c *Collector) groupOf(f failure, r *story.Record, run *story.Run) fsm.ErrorGroup {
 	f.text = c.Hide(f.text)
-	g := f.group(&r.Event, run)
+	counted := r.Event
+	counted.User = c.affectedUser(&r.Event)
+	g := f.group(&counted, run)
 	g.Nodes = []string{c.Node}
 	if !ofWorker(run) {
 		g.Version = c.Version
@@ -63,6 +68,28 @@ func (c *Collector) groupOf(f failure, r *story.Record, run *story.Run) fsm.Erro
 		c.addInterrupted(&g, run.Interrupted)
 	}
 	return g
+}
+
+// affectedUser returns the user of an event, or 0 if the bot has caused the event itself.
+func (c *Collector) affectedUser(e *story.Event) discord.Snowflake {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if e.User == c.selves[e.Bot] {
+		return 0
+	}
+	return e.User
+}
+
+func (c *Collector) readSelves() {
+	selves := make(map[string]discord.Snowflake)
+	c.State.View(func(s *fsm.State) {
+		for _, name := range s.BotNames() {
+			selves[name] = s.Bot(name).Cache().SelfID()
+		}
+	})
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.selves = selves
 }
 
 func (c *Collector) failedEvent(r *story.Record, run story.Run) fsm.FailedEvent {
@@ -108,6 +135,7 @@ func (c *Collector) Run(ctx context.Context) {
 // Report proposes the pending errors to the cluster. A report that may have been lost is repeated unchanged, so that
 // the state can count it only once.
 func (c *Collector) Report(ctx context.Context) {
+	c.readSelves()
 	c.reporting.Lock()
 	defer c.reporting.Unlock()
 	c.flush(ctx)

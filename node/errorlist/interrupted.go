@@ -27,7 +27,7 @@ func (c *Collector) addInterrupted(g *fsm.ErrorGroup, records []story.Record) {
 	for i := range records {
 		r := &records[i]
 		g.Guilds = g.Guilds.With(fsm.DistinctOf(r.Event.Guild))
-		g.Users = g.Users.With(fsm.DistinctOf(r.Event.User))
+		g.Users = g.Users.With(fsm.DistinctOf(c.affectedUser(&r.Event)))
 		if c.KeepEvents {
 			run := r.Runs[0]
 			run.Requests = nil // they would take the room of other events

@@ -103,6 +103,7 @@ func (c *Cluster) statusFrom(reports map[string]status.Report) api.Status {
 			bot.Worker = c.workers.Observe(s, s.Bot(name), time.Now(), live)
 			bot.Settings = status.Settings(s.Bot(name), reports)
 			status.AddUsage(bot.Worker, reports)
+			status.AddReplay(bot.Worker, bot.Settings)
 			st.Bots = append(st.Bots, bot)
 			st.Shards = append(st.Shards, shards...)
 		}

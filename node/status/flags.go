@@ -11,6 +11,7 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/diagnostics/redact"
+	"github.com/botnode/botnode/worker/link"
 )
 
 // This file shows the settings that a bot has from the nodes' flags unless its configuration has them, and finds the
@@ -88,6 +89,15 @@ func Settings(b *fsm.Bot, reports map[string]Report) (all []api.Setting) {
 		}
 	}
 	return all
+}
+
+// AddReplay notes whether a worker goes without a replay on any of its nodes. w may be nil.
+func AddReplay(w *api.Worker, settings []api.Setting) {
+	if w != nil {
+		w.NoReplay = slices.ContainsFunc(settings, func(s api.Setting) bool {
+			return s.Key == link.KeyReplay && s.Value == link.ReplayNone
+		})
+	}
 }
 
 // differingFlags reports each key for which the bot has no setting, and the nodes have different values.

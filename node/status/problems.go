@@ -359,7 +359,7 @@ func silent(bots []api.Bot) bool {
 var advisoryCodes = []string{
 	"few_voters", "insecure", "node_draining", "shards_disconnected", "placement_unknown_node",
 	"shards_growing", "intents_differ", "config_differs", "flags_differ", "alert_failed",
-	"rules_held", "rules_not_held", "caches_differ", "requests_rate_limited",
+	"rules_held", "caches_differ", "requests_rate_limited",
 	"worker_overlap_unsafe", "worker_standby_unsafe", "worker_standby_database",
 	"worker_not_deployed", "worker_rolled_back", "worker_state_files", "worker_code_differs",
 	"worker_memory_limit_low", "worker_memory_unknown", "worker_away", "worker_port_moved", "heartbeat_failed",

@@ -28,7 +28,9 @@ func (f *finder) rules() {
 	}
 	nodes = slices.DeleteFunc(nodes, func(id string) bool { return f.Holds[id] >= inForce })
 	if len(nodes) > 0 {
-		f.add("rules_not_held", "remove --hold-rules from the nodes' settings; no restart is needed",
+		f.note("rules_not_held",
+			"if `botnode setup --upgrade` has set it, there is nothing to do; "+
+				"otherwise remove it from the nodes' settings, which needs no restart",
 			"the cluster is already at rules version %d (the newer data format), "+
 				"so --hold-rules %d on %s has no effect: "+
 				"a rollback is no longer possible",

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -107,13 +108,7 @@ func number(text string) discord.Snowflake {
 func (q *query) interpretations(c *cache.Cache) []story.Query {
 	first := q.Query
 	if q.id == 0 {
-		// A command is typed as "/tag create" and recorded as "tag/create". Other names may have blanks.
-		path := first
-		path.Name = strings.Join(strings.Fields(strings.TrimPrefix(q.Name, "/")), "/")
-		if path.Name == q.Name {
-			return []story.Query{first}
-		}
-		return []story.Query{path, first}
+		return readingsOfName(first)
 	}
 	guild := first
 	channel := first
@@ -133,6 +128,21 @@ func (q *query) interpretations(c *cache.Cache) []story.Query {
 		return []story.Query{user}
 	}
 	return []story.Query{user, message, channel, guild}
+}
+
+// readingsOfName returns the searches for what a query's name may be: a command's path, another name, or a part of a
+// path. A command is typed as "/tag create" and recorded as "tag/create". Other names may have blanks.
+func readingsOfName(asTyped story.Query) []story.Query {
+	words := strings.Fields(strings.TrimPrefix(asTyped.Name, "/"))
+	if len(words) == 0 {
+		return []story.Query{asTyped}
+	}
+	path := asTyped
+	path.Name = strings.Join(words, "/")
+	part := asTyped
+	part.Name = ""
+	part.PathPart = path.Name
+	return slices.Compact([]story.Query{path, asTyped, part})
 }
 
 // excludes reports whether an event has the position that the query's error id names, but is a different event. That

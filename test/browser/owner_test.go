@@ -88,6 +88,7 @@ func TestOwnerOfAWorker(t *testing.T) {
 	s.seesHisBotFirst()
 	s.switchTo("admin")
 	s.seesMemoryAndCPU()
+	s.readsHisBotsName()
 	s.asksForTheStore()
 	s.seesCommandsAndErrors()
 	s.followsTheOutput()
@@ -134,6 +135,18 @@ func (s shop) seesMemoryAndCPU() {
 	}
 	b.says(`[data-chart=memory_bytes] small`, "limit 200 MiB")
 	b.see(`[data-chart=memory_bytes] line.limit`)
+	b.says(`.usage .marks [data-mark=deployed]`, "was deployed")
+	b.until(`document.querySelector('[data-chart=memory_bytes] .dot.deployed').y2.baseVal.value < 0`) // above the data
+	b.look("owner-marks")
+}
+
+// readsHisBotsName causes a problem whose message names the bot.
+func (s shop) readsHisBotsName() {
+	s.OK("joe", "config", "set", "placement=prefer:joe,nobody")
+	st, err := s.StatusAt("joe")
+	s.Must(err)
+	s.b.says(`[data-code=placement_unknown_node]`, "placement of "+st.Bots[0].UserName+" lists")
+	s.OK("joe", "config", "set", "placement=spread")
 }
 
 func (s shop) asksForTheStore() {

@@ -152,8 +152,8 @@ func TestNoWayBackAfterFinalize(t *testing.T) {
 	c.While(func() { c.OK(c.Follower(), "upgrade", "finalize") })
 	c.Unharmed()
 	wait.For(t, "the setting is reported as outdated", func() error {
-		return wait.That(strings.Contains(c.Problem("mike", "rules_not_held").Message, "joe"), "%+v",
-			c.Status().Problems)
+		st, _ := c.StatusAt("mike") // an empty status has no note
+		return wait.That(strings.Contains(fmt.Sprint(st.Notes), "--hold-rules 6 on joe"), "%+v", st.Notes)
 	})
 	if st, _ := c.StatusAt("mike"); st.Rules != fsm.KnownRules || st.RulesHeld {
 		t.Errorf("rules %d, held: %v", st.Rules, st.RulesHeld)

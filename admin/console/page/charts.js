@@ -31,6 +31,7 @@ const kinds = {
 
 const spans = { hour: 'Hour', day: 'Day' }
 const height = 40
+const dotLevel = -2
 const listedMarks = 6
 const leastCPUScale = 10 // percent, so that an idle bot doesn't look busy
 
@@ -113,7 +114,10 @@ function figure(series, chart) {
       h('path', { class: 'area', d: area(points.map((p) => p[field]), top) }),
       second && h('path', { class: duration ? 'area' : 'area bad', d: area(points.map((p) => p[second.field]), top) }),
       line > 0 && h('line', { class: 'limit', x1: 0, x2: points.length, y1: level(line, top), y2: level(line, top) }),
-      marks.map((m) => h('line', { class: `mark ${m.kind}`, x1: x(m), x2: x(m), y1: -2, y2: height })),
+      marks.map((m) => [ // a dot above all data, on a dotted line, so that no mark looks like a peak
+        h('line', { class: `mark ${m.kind}`, x1: x(m), x2: x(m), y1: dotLevel, y2: height }),
+        h('line', { class: `mark dot ${m.kind}`, x1: x(m), x2: x(m), y1: dotLevel, y2: dotLevel }),
+      ]),
       points.map((p, i) => h('rect', { class: 'point', x: i, width: 1, height },
         h('title', {}, `${minute(p.at_ms)}: ${format(p[field])} ${title}`,
           second && `, ${format(p[second.field])} ${second.title}`)))),
@@ -143,7 +147,7 @@ export const charts = (series, names) => series.points.length > 0 && [
 ]
 
 /**
- * usageCharts shows a worker's memory and CPU. The timeline of the same page explains the marks.
+ * usageCharts shows a worker's memory and CPU.
  * @param {Overview} overview
  * @param {Bot} bot
  * @param {() => void} draw
@@ -154,8 +158,8 @@ export function usageCharts(overview, { name, worker }, draw) {
   const show = (/** @type {Series} */ series) => {
     // The node leaves out what is 0.
     const points = series.points.map((p) => Object.assign({ memory_bytes: 0, cpu_percent: 0 }, p))
-    return h('div', { key: 'charts', class: 'charts' },
-      [{ ...kinds.memory, limit }, kinds.cpu].map((chart) => figure({ ...series, points }, chart)))
+    const figures = [{ ...kinds.memory, limit }, kinds.cpu].map((chart) => figure({ ...series, points }, chart))
+    return [h('div', { key: 'charts', class: 'charts' }, figures), series.marks.length > 0 && legend(series.marks)]
   }
   return h('section', { key: 'usage', class: 'usage' },
     h('div', { key: 'heading', class: 'heading' }, h('h2', {}, 'Memory and CPU'), spanChoice()),

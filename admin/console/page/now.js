@@ -27,10 +27,16 @@ const cures = {
 
 const undrain = (id) => act('DELETE', path`/nodes/${id}/drain`, null, `${id} can take shards again`)
 
-function problem(p) {
+// withBotName puts the bot's name at Discord in place of "default", which the owner of a single bot has never chosen.
+function withBotName(message, bots) {
+  const name = bots.find((b) => b.name === 'default')?.user_name
+  return name ? message.replace(/\bbot default(?![\w-])/g, () => name) : message
+}
+
+function problem(p, bots) {
   const cure = cures[p.code]?.(p)
   return h('li', { key: p.code + p.message, 'data-code': p.code },
-    h('p', {}, p.message),
+    h('p', {}, withBotName(p.message, bots)),
     p.hint && h('p', { class: 'hint' }, hint(p.hint)),
     details[p.code] && h('button', { onclick: () => (location.hash = href(details[p.code])) }, 'Show them'),
     cure && may('operator') && h('button', { onclick: cure[1] }, cure[0]))
@@ -74,7 +80,7 @@ async function drain(id) {
 function problems(st) {
   const all = [...st.problems, ...st.notes ?? []]
   return all.length > 0 && h('section', { key: 'problems', class: `problems ${st.health}` },
-    h('h2', {}, st.health === 'ok' ? 'Good to know' : 'Needs attention'), h('ul', {}, all.map(problem)))
+    h('h2', {}, st.health === 'ok' ? 'Good to know' : 'Needs attention'), h('ul', {}, all.map((p) => problem(p, st.bots))))
 }
 
 function figures(v, b) {

@@ -37,27 +37,33 @@ function condition(status, bot, worker) {
   return { state: 'up', text: `is up on ${places}` }
 }
 
+const skipped = 'Events that come while no process runs are skipped, because worker_replay is none.'
+
 const questions = {
   restart: {
     label: 'Restart', done: 'Restart requested',
     detail: 'A new process takes over at a quiet moment. No event is lost.',
+    withoutReplay: `A new process takes over at a quiet moment. ${skipped}`,
   },
   stop: {
     label: 'Stop', done: 'The bot is stopping',
     detail: 'It stays stopped until you resume it. Events wait for it. A command gets a short notice, and never runs.',
+    withoutReplay: `It stays stopped until you resume it. A command gets a short notice, and never runs. ${skipped}`,
   },
   resume: {
     label: 'Resume', done: 'The bot is starting',
     detail: 'It starts again, and gets the events that have waited for it.',
+    withoutReplay: `It starts again. ${skipped}`,
   },
 }
 
 /**
- * @param {string} bot
+ * @param {Worker} worker
  * @param {keyof typeof questions} action
  */
-function button(bot, action) {
-  const { label, detail, done } = questions[action]
+function button({ bot, no_replay: noReplay }, action) {
+  const { label, done } = questions[action]
+  const detail = questions[action][noReplay ? 'withoutReplay' : 'detail']
   const onclick = async () => {
     if (await ask(`${label} the bot?`, detail, label)) await act('POST', path`/worker/${action}?bot=${bot}`, {}, done)
   }
@@ -65,11 +71,12 @@ function button(bot, action) {
 }
 
 /** @param {Worker} worker */
-function controls({ bot, state }) {
+function controls(worker) {
+  const { state } = worker
   const allowed = may('operator') || may('deploy')
   if (!allowed || state === 'waiting') return null
   return h('p', { class: 'buttons' },
-    state === 'stopped' ? button(bot, 'resume') : [button(bot, 'restart'), button(bot, 'stop')])
+    state === 'stopped' ? button(worker, 'resume') : [button(worker, 'restart'), button(worker, 'stop')])
 }
 
 /**
@@ -113,10 +120,11 @@ function figures(worker, errors) {
  * @param {Worker} worker
  * @returns {Content}
  */
-function stopped({ stop, unfinished }) {
+function stopped({ stop, unfinished, no_replay: noReplay }) {
   if (!stop) return null
   const waiting = Math.max(unfinished - stop.notices, 0) // a command that got the notice never runs
-  const events = stop.drops_events ? 'Events are dropped.' : `Events wait for it: ${number(waiting)} so far.`
+  const undropped = noReplay ? skipped : `Events wait for it: ${number(waiting)} so far.`
+  const events = stop.drops_events ? 'Events are dropped.' : undropped
   return h('p', { key: 'stop', 'data-stop': true },
     'Stopped at ', time(stop.since_ms), stop.by && ` by ${stop.by}`, '. ',
     stop.ending && 'Its last process is still ending. ',

@@ -41,6 +41,7 @@
  * @property {{ number: number, commit?: string }} [release]
  * @property {{ step: string, for?: string, left_ms?: number, done?: number, parts?: number }} [restart]
  * @property {Stop} [stop]
+ * @property {boolean} [no_replay]
  * @property {number} unfinished
  * @property {number} crashes
  * @property {number} recent_crashes

@@ -39,6 +39,8 @@ func headOf(ev *Event) *head {
 	return new(parseHead(e.b))
 }
 
+func (h *head) name() []byte { return h.fields[idFields+1] }
+
 // has reports whether h has each field that is set in want.
 func (h *head) has(want *head) bool {
 	for i, f := range &want.fields {

@@ -1,6 +1,7 @@
 package story
 
 import (
+	"bytes"
 	"context"
 	"crypto/cipher"
 	"math"
@@ -24,6 +25,8 @@ type search struct {
 	found  *newest
 	gaps   []Gap
 	reader reader
+
+	pathPart []byte // of query
 }
 
 // Search returns the newest events that match, with all of their records, also those that were just recorded. It fails
@@ -56,7 +59,7 @@ func newSearch(q Query, c cipher.AEAD) *search {
 	}
 	se := &search{
 		want: headOf(&ev), query: q, times: span{nanos(q.Since), math.MaxInt64},
-		found: newNewest(q.Limit, maxAnswer), reader: reader{cipher: c},
+		found: newNewest(q.Limit, maxAnswer), reader: reader{cipher: c}, pathPart: []byte(q.PathPart),
 	}
 	if !q.Until.IsZero() {
 		se.times.until = nanos(q.Until)
@@ -135,7 +138,11 @@ func (se *search) read(blocks []blockRef, c class) {
 
 // take adds an encoded record to the results if it matches the query. It returns false if the record is malformed.
 func (se *search) take(b []byte) bool {
-	if h := parseHead(b); !h.has(se.want) || !se.times.overlaps(span{h.at, h.at}) {
+	h := parseHead(b)
+	if !h.has(se.want) || !se.times.overlaps(span{h.at, h.at}) {
+		return true
+	}
+	if !bytes.Contains(h.name(), se.pathPart) { // the index can't find a part, so this spares most of the decoding
 		return true
 	}
 	r, ok := decodeRecord(b)

@@ -4,6 +4,7 @@
 package story
 
 import (
+	"strings"
 	"time"
 
 	"github.com/botnode/botnode/discord"
@@ -237,14 +238,25 @@ type Query struct {
 	// Generation is the generation of the journal that Pos refers to; 0 for any.
 	Generation uint64
 	// Name is an Event's Name.
-	Name         string
+	Name string
+	// PathPart leaves out all but the commands whose path has these words, such as "remindme" for "util/remindme".
+	// Older versions ignore it.
+	PathPart     string `json:",omitempty"`
 	Since, Until time.Time
 	// Limit bounds the number of events, of which the newest are returned.
 	Limit int
 }
 
-// Excludes reports whether NotUser leaves an event out.
-func (q *Query) Excludes(e *Event) bool { return q.NotUser != 0 && q.NotUser == e.User }
+// Excludes reports whether NotUser or PathPart leaves an event out.
+func (q *Query) Excludes(e *Event) bool {
+	if q.NotUser != 0 && q.NotUser == e.User {
+		return true
+	}
+	if q.PathPart == "" {
+		return false
+	}
+	return e.Kind != origin.Command || !strings.Contains("/"+e.Name+"/", "/"+q.PathPart+"/")
+}
 
 // Recorder takes records. Record never blocks, and the caller doesn't use the record afterwards. Records may share
 // the lists of their arrivals, which nobody changes in place.

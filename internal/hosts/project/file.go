@@ -8,6 +8,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -113,6 +114,16 @@ func Read(dir string) (*File, error) {
 		return nil, fmt.Errorf("%s: %w", f.Path(), err)
 	}
 	return f, nil
+}
+
+// IDIn returns the id in the contents of a project file, or "" if they aren't valid.
+func IDIn(contents io.Reader) string {
+	var f File
+	text, err := io.ReadAll(io.LimitReader(contents, maxFile))
+	if err != nil || f.parse(text) != nil {
+		return ""
+	}
+	return f.ID
 }
 
 func (f *File) parse(text []byte) error {

@@ -219,3 +219,36 @@ func TestTheBucketKeepsDailyBackups(t *testing.T) {
 		t.Errorf("the bucket has %q", got)
 	}
 }
+
+func TestTheFirstCopyIsOfAFreshBackup(t *testing.T) {
+	t.Setenv("AWS_ACCESS_KEY_ID", "key")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
+	t.Setenv("AWS_REGION", "here")
+	for want, saveErr := range map[string]error{newer: nil, older: errors.New("the disk is full")} {
+		bucket := new(fakes3.Bucket)
+		s := httptest.NewServer(bucket)
+		t.Cleanup(s.Close)
+		target, err := ParseTarget(s.URL + "/bucket")
+		dir := t.TempDir()
+		if err = errors.Join(err, os.WriteFile(filepath.Join(dir, older), []byte("x"), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		saves := 0
+		o := Options{
+			Target: target, Dir: dir, Cluster: func() string { return "a" }, Stall: time.Minute,
+			Copied: func() {}, Log: zap.NewNop(),
+			SaveFresh: func(context.Context) error {
+				saves++
+				return errors.Join(saveErr, os.WriteFile(filepath.Join(dir, want), []byte("x"), 0o600))
+			},
+		}
+		for range 2 { // after a restart, the bucket is up to date
+			if err := New(o).attempt(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+		}
+		if got := bucket.Keys(); !slices.Equal(got, []string{want}) || saves != 1 {
+			t.Errorf("after %d saves the bucket has %q, want one save and %s", saves, got, want)
+		}
+	}
+}

@@ -1,5 +1,5 @@
 // Package offsite copies a cluster's newest backup from a node's folder to S3-compatible
-// storage. It makes no backups, and changes nothing in the folder.
+// storage. It changes nothing in the folder.
 package offsite
 
 import (
@@ -37,6 +37,10 @@ type Options struct {
 	Tried func(error)
 	// Holds is called with the newest backup of the folder, whenever the bucket has its state. May be nil.
 	Holds func(ctx context.Context, name string)
+	// SaveFresh puts a new backup into Dir. It is called at most once, in place of the upload of a backup from before
+	// New. Such a backup may lack hours of data, and the owner who has just turned the copies on expects today's. May
+	// be nil.
+	SaveFresh func(ctx context.Context) error
 	// Copied is called for each backup that has been uploaded.
 	Copied func()
 	Log    *zap.Logger
@@ -47,10 +51,15 @@ type Copier struct {
 	o    Options
 	wake chan struct{} // capacity 1
 	last string        // newest local backup at the last successful pass
+	// staleBefore is the time before which a backup calls for Options.SaveFresh. It is zero once that was called.
+	staleBefore time.Time
 }
 
 // New returns a Copier that waits for Run.
-func New(o Options) *Copier { return &Copier{o: o, wake: make(chan struct{}, 1)} }
+func New(o Options) *Copier {
+	// The time in a backup's name has whole seconds.
+	return &Copier{o: o, wake: make(chan struct{}, 1), staleBefore: time.Now().Truncate(time.Second)}
+}
 
 // Wake signals that there may be a new backup. It doesn't block.
 func (c *Copier) Wake() {
@@ -139,6 +148,9 @@ func (c *Copier) copy(ctx context.Context, sent progress) error {
 		return err
 	}
 	if len(there) == 0 || there[0].Index < here[0].Index {
+		if c.replaceIfStale(ctx, here[0]) {
+			return c.copy(ctx, sent)
+		}
 		name := here[0].Name
 		// A bucket with Object Lock refuses an upload without a checksum. MD5 is the checksum that every storage
 		// supports.
@@ -157,6 +169,20 @@ func (c *Copier) copy(ctx context.Context, sent progress) error {
 			zap.Stringer("from", &c.o.Target), zap.Error(err))
 	}
 	return nil
+}
+
+// replaceIfStale reports whether a fresh backup was saved. If that fails, the stale one is better than none.
+func (c *Copier) replaceIfStale(ctx context.Context, newest backupfile.File) bool {
+	if c.o.SaveFresh == nil || !newest.At.Before(c.staleBefore) {
+		return false
+	}
+	c.staleBefore = time.Time{}
+	err := c.o.SaveFresh(ctx)
+	if err != nil {
+		c.o.Log.Warn("can't save a fresh backup, so the last one is copied to S3",
+			zap.String("code", "backup_failed"), zap.Error(err))
+	}
+	return err == nil
 }
 
 // list returns the cluster's backups in the bucket, the newest first.

@@ -56,6 +56,8 @@ type Packed struct {
 	Notes []string
 
 	ignores *ignores
+	// ignoredInCluster are the paths that git ignores, and that aren't in Ignored because they are replicated.
+	ignoredInCluster []string
 }
 
 // Release reads a bot's code, without what git ignores and what is never deployed, such as secrets. Even after an
@@ -213,7 +215,11 @@ func (p *packer) noteIgnored(name string, info fs.FileInfo) {
 	p.noteAbsentBelow(name)
 	local := p.local(name)
 	ofNode := belongsToMachine(local, info) || isDataDir(local) || fileset.Covers(p.Written, name)
-	if !ofNode && !p.clusterHas(name) {
+	switch {
+	case ofNode:
+	case p.clusterHas(name):
+		p.ignoredInCluster = append(p.ignoredInCluster, name)
+	default:
 		p.Ignored = append(p.Ignored, name)
 	}
 }

@@ -27,8 +27,19 @@ var (
 )
 
 // Secrets returns the files that were left out, that look like the bot's settings, and that the cluster doesn't have.
-func (r *Packed) Secrets() (secrets []string) {
-	for _, name := range r.leftOut() {
+func (r *Packed) Secrets() []string {
+	return slices.DeleteFunc(r.settingsAmong(r.leftOut()), r.clusterHas)
+}
+
+// IgnoredSettings returns the files that look like the bot's settings, and that git ignores, whether or not the
+// cluster has them.
+func (r *Packed) IgnoredSettings() []string {
+	return r.settingsAmong(slices.Concat(r.Ignored, r.ignoredInCluster))
+}
+
+// settingsAmong returns the files of settings that some paths name, or that are directly in a named folder of settings.
+func (r *Packed) settingsAmong(names []string) (secrets []string) {
+	for _, name := range names {
 		candidates := []string{name}
 		if isConfigFolder(name) {
 			entries, _ := os.ReadDir(r.local(name)) // it may be a file
@@ -51,7 +62,7 @@ func (r *Packed) isSecret(name string) bool {
 	if err != nil || !info.Mode().IsRegular() || IsCredential(local, info) {
 		return false
 	}
-	if r.clusterHas(name) || fileset.Covers(r.Written, name) || r.isCompiled(name) {
+	if fileset.Covers(r.Written, name) || r.isCompiled(name) {
 		return false
 	}
 	inConfigFolder := isConfigFolder(path.Dir(name)) && filekind.Is(name, filekind.SettingsFormat)
