@@ -130,7 +130,7 @@ function figure(series, chart) {
 /** @param {Happening[]} marks */
 function legend(marks) {
   const items = marks.toReversed().map((m) => h('li', { key: m.id, class: m.kind, 'data-mark': m.kind },
-    h('i', {}), time(m.at_ms), m.kind === 'started' ? ' Deploy: ' : ' ', sentence(m)))
+    h('i', {}), time(m.at_ms), ' ', sentence(m)))
   const earlier = items.slice(listedMarks)
   return h('div', { key: 'marks', class: 'marks' },
     h('ul', {}, items.slice(0, listedMarks)),
