@@ -71,7 +71,8 @@ func listReleases(q *request) error {
 func serving(b *fsm.Bot) api.Serving {
 	worker, _ := b.WholeWorker()
 	active, _ := worker.Active()
-	out := api.Serving{Where: active.Where, Release: active.Release, Crashes: worker.Crashes, Why: worker.LastCrash()}
+	out := api.Serving{Where: active.Where, Release: active.Release, Why: worker.LastCrash()}
+	out.Crashes = worker.ProgramCrashes()
 	if b.HasParts() {
 		out.Where = placesOf(&worker)
 	}

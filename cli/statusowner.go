@@ -155,6 +155,9 @@ func consumptionText(u *api.WorkerUsage) string {
 func failureFacts(s style, b *api.Bot) []painted {
 	w := b.Worker
 	counts := fmt.Sprintf("restarts and deploys: %d, crashes: %d", w.Version, w.Crashes)
+	if w.LostProcesses > 0 {
+		counts += fmt.Sprintf(", processes lost with their node: %d", w.LostProcesses)
+	}
 	if w.Interrupted > 0 {
 		counts += fmt.Sprintf(", interrupted events: %d", w.Interrupted)
 	}
@@ -165,7 +168,7 @@ func failureFacts(s style, b *api.Bot) []painted {
 	if w.Why == "" {
 		return lines
 	}
-	crash := "last crash: " + shorten(w.Why, 160)
+	crash := shorten(w.LastUnplannedEnd(), 180)
 	if w.RecentCrashes > 0 {
 		return append(lines, s.red(crash))
 	}

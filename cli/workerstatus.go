@@ -37,8 +37,9 @@ func (a workerCommands) show(w api.Worker) {
 	a.printf("interactions that botnode deferred: %d\n", w.Deferred)
 	a.printf("events that were interrupted:       %d\n", w.Interrupted)
 	a.printf("superseded events (worker_replay):  %d\n", w.Superseded)
+	a.printf("processes lost with their node:     %d\n", w.LostProcesses)
 	if w.Why != "" {
-		a.printf("last crash: %s\n", visible(w.Why))
+		a.printf("%s\n", visible(w.LastUnplannedEnd()))
 	}
 }
 
@@ -225,7 +226,7 @@ func whyInactive(w *api.Worker) string {
 		text += "; it can't start on " + strings.Join(unable, "; nor on ")
 	}
 	if w.RecentCrashes > 0 {
-		text += "; last crash: " + w.Why
+		text += "; " + w.LastUnplannedEnd()
 	}
 	return text
 }

@@ -65,6 +65,8 @@ type Consumer struct {
 	WorkerPart
 	Rollout Rollout
 
+	LostCopies LostCopies
+
 	Crashes uint64 // copies that have ended unplanned
 	Lost    uint64 // events that were dropped unfinished, because they had waited too long
 	Counters

@@ -231,6 +231,8 @@ type Ending struct {
 	Blameless bool
 	// IsShortLived means that the program has crashed before it had served for a minute. It is set from RulesHome on.
 	IsShortLived bool
+	// IsLost means that the copy's node or supervisor is gone. It is set from RulesLostCopies on.
+	IsLost bool
 }
 
 // Kind implements Command.
@@ -254,7 +256,10 @@ func (c *UpdateCopy) encode(w *writer) {
 		w.uint(c.Ending.Interrupted)
 		w.bool(c.Ending.Blameless)
 	}
-	if c.Ending.IsShortLived {
+	if c.Ending.IsShortLived || c.Ending.IsLost {
+		w.bool(c.Ending.IsShortLived)
+	}
+	if c.Ending.IsLost {
 		w.bool(true)
 	}
 }
@@ -279,11 +284,14 @@ func (c *UpdateCopy) decode(r *reader) {
 		return
 	}
 	c.Ending = Ending{Interrupted: r.uint(), Blameless: r.bool()}
-	hasLastField := len(r.b) > 0
-	if hasLastField {
-		c.Ending.IsShortLived = r.bool()
+	endsWithFalse := false
+	for _, field := range []*bool{&c.Ending.IsShortLived, &c.Ending.IsLost} {
+		if len(r.b) > 0 {
+			*field = r.bool()
+			endsWithFalse = !*field
+		}
 	}
-	if c.Ending == (Ending{}) || hasLastField != c.Ending.IsShortLived {
+	if c.Ending == (Ending{}) || endsWithFalse {
 		r.fail("a copy's end is reported with empty fields")
 	}
 }

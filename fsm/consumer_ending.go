@@ -21,6 +21,7 @@ func (c *UpdateCopy) stop(s *State, b *Bot, consumer *Consumer, cp *Copy) {
 	switch {
 	case why != "" && running:
 		b.recordCrash(consumer, cp, why)
+		b.classifyCrash(s, consumer, c.Ending.IsLost)
 		isRolledBack = !c.Ending.Blameless && c.blame(x, cp)
 	case why != "" && cp.Crashed: // a better reason for a crash that is recorded already
 		b.explainCrash(consumer, cp, why)

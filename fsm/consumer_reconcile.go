@@ -72,6 +72,7 @@ func (x reconciler) step(mustEnd bool) {
 		x.start(x.bestOffer(active, true), true)
 	}
 	x.noteIntents()
+	x.noteSuccessorOfLoss()
 }
 
 func (x reconciler) noteIntents() {
@@ -395,7 +396,7 @@ func (x reconciler) mayStandBy(cp, active *Copy) bool {
 
 // dropCopies removes the copies and the execs at node processes that are gone. The caller has to reconcile the
 // consumers afterwards.
-func (b *Bot) dropCopies(gone func(NodeRef) bool, why string) {
+func (b *Bot) dropCopies(s *State, gone func(NodeRef) bool, why string) {
 	maps.DeleteFunc(b.workerNodes, func(_ string, n WorkerNode) bool { return gone(n.Node) })
 	b.dropExecs(gone, why)
 	b.Home.forgetFailedMoves(func(f FailedMove) bool { return gone(f.Node) })
@@ -404,6 +405,7 @@ func (b *Bot) dropCopies(gone func(NodeRef) bool, why string) {
 			if cp := &c.Copies[i]; gone(cp.Node) && cp.isRunning() {
 				b.loseCopy(c, cp, why)
 				b.recordCrash(c, cp, why)
+				b.classifyCrash(s, c, true)
 			}
 		}
 		c.remove(func(cp *Copy) bool { return gone(cp.Node) })

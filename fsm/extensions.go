@@ -53,7 +53,8 @@ const (
 	extensionHomes      uint64 = 40
 	extensionLeadership uint64 = 41
 
-	extensionLeftOut uint64 = 46
+	extensionLeftOut    uint64 = 46
+	extensionLostCopies uint64 = 50
 )
 
 // extensions lists the state's extensions by number.
@@ -100,6 +101,7 @@ func (s *State) extensions() []extension {
 		{extensionHomes, s.anyHome(), s.encodeHomes, s.decodeHomes},
 		{extensionLeadership, s.Leadership != Leadership{}, s.Leadership.encode, s.Leadership.decode},
 		{extensionLeftOut, s.anyLeftOut(), s.encodeLeftOut, s.decodeLeftOut},
+		{extensionLostCopies, s.anyLostCopies(), s.encodeLostCopies, s.decodeLostCopies},
 	}
 }
 

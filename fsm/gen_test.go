@@ -445,7 +445,7 @@ func (g *gen) ranges(b *Bot) []KVRange {
 func (g *gen) interruption(b *Bot, ref ConsumerRef, cp Copy) Command {
 	awaited := AwaitedAnswers{Seq: cp.Awaited().Seq + 1, Interactions: []AwaitedAnswer{NewAwaitedAnswer(1, 9, "t")}}
 	awaited.Interrupted = []uint64{b.LastPos}
-	ending := Ending{Interrupted: 2, Blameless: cp.ID%2 == 0}
+	ending := Ending{Interrupted: 2, Blameless: cp.ID%2 == 0, IsLost: cp.ID%4 == 0}
 	return rapid.SampledFrom([]Command{
 		&Allow{ConsumerRef: ref, ID: cp.ID, Allowance: Allowance{Seq: cp.Allowance.Seq + 1, UpTo: b.LastPos}},
 		&Ack{ConsumerRef: ref, ID: cp.ID, Progress: Progress{Read: b.LastPos}, Awaited: awaited},

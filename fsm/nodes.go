@@ -109,7 +109,7 @@ func (s *State) release(ref NodeRef) {
 			b.reassign(s, sh, nil, func(e *Entry) (NodeRef, bool) { return NodeRef{}, e.Runner == ref })
 		}
 		b.unlock(func(holder NodeRef) bool { return holder == ref })
-		b.dropCopies(func(node NodeRef) bool { return node == ref }, reasonNodeEnded)
+		b.dropCopies(s, func(node NodeRef) bool { return node == ref }, reasonNodeEnded)
 		b.dropUploads(ref)
 	}
 	s.reconcileConsumers()

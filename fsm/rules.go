@@ -164,6 +164,9 @@ const RulesHome = 11
 // RulesLeftOut are the first rules under which a path inside a replicated folder can be left out.
 const RulesLeftOut = 11
 
+// RulesLostCopies are the first rules under which a copy that was lost with its node is told apart from a crash.
+const RulesLostCopies = 11
+
 // rulesSettings are the first rules under which a bot's settings override the nodes' flags for workers and alerts.
 const rulesSettings = 10
 

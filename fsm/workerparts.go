@@ -252,6 +252,7 @@ func (w *Worker) isReplaced(c *Consumer) bool {
 // takeCounts adds the counts of a part that is removed, so that the worker's totals never fall.
 func (c *Consumer) takeCounts(part *Consumer) {
 	c.Crashes += part.Crashes
+	c.LostCopies.Count += part.LostCopies.Count
 	for i, n := range part.fields() {
 		*c.fields()[i] += *n
 	}

@@ -245,9 +245,9 @@ func TestUnansweredDeferralIsWithdrawn(t *testing.T) {
 			l.wantRefused(step, code)
 			l.finish()
 			l.pass(7 * time.Second)
-			l.wantShown("")
+			l.wantShown(deferral.Unanswered)
 			l.answer("(defer) edit:a") // of a promise that the listener hasn't awaited
-			l.wantShown("(a)")
+			l.wantShown(deferral.Unanswered + " (a)")
 		})
 	}
 	onLateBed(t, "while a client that catches up is away", deferringWorker, func(l *lateBed) {
@@ -263,7 +263,7 @@ func TestUnansweredDeferralIsWithdrawn(t *testing.T) {
 		l.pass(tooLate)
 		l.wantShown("(thinking)")
 		l.pass(7 * time.Second)
-		l.wantShown("")
+		l.wantShown("(" + deferral.Unanswered + ")")
 	})
 }
 

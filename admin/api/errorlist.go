@@ -15,6 +15,8 @@ const (
 	ErrorRefused  = "refused"  // Discord refused a request
 	// ErrorInterrupted is an end of a worker's process that was no crash of the program, and has interrupted events.
 	ErrorInterrupted = "interrupted"
+	// ErrorUnanswered is a worker's slash command that has got no answer, although no listener has thrown.
+	ErrorUnanswered = "unanswered"
 )
 
 // ErrorGroup is an item of GET /v1/errors: a bot's errors that have the same cause and place in the code.

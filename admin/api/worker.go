@@ -123,9 +123,11 @@ type Worker struct {
 	Version uint64 `json:"version"`
 	Started uint64 `json:"started"`
 	Failed  uint64 `json:"failed"`
-	// Crashes counts the copies that have ended unplanned. RecentCrashes counts only the crashes that the answering
-	// node has seen within the last five minutes and after the last restart. Why says where and how the last crash
-	// happened.
+	// LostProcesses counts the copies that were lost with their node or supervisor, and Crashes the others that have
+	// ended unplanned. RecentCrashes counts only the crashes that the answering node has seen within the last five
+	// minutes and after the last restart. Why says where and how the last crash or loss happened.
+	LostProcesses uint64 `json:"lost_processes,omitempty"`
+	WhyIsLoss     bool   `json:"why_is_loss,omitempty"`
 	Crashes       uint64 `json:"crashes"`
 	RecentCrashes int    `json:"recent_crashes"`
 	Why           string `json:"why"`
@@ -164,6 +166,19 @@ type AutoRestart struct {
 	InARow uint64 `json:"in_a_row,omitempty"`
 }
 
+// LastUnplannedEnd returns Why, after words that say whether it tells of a crash.
+func (w *Worker) LastUnplannedEnd() string { return describeEnd(w.Why, w.WhyIsLoss) }
+
+// LastUnplannedEnd is as Worker.LastUnplannedEnd.
+func (p *WorkerPart) LastUnplannedEnd() string { return describeEnd(p.Why, p.WhyIsLoss) }
+
+func describeEnd(why string, isLoss bool) string {
+	if isLoss {
+		return "last lost process: " + why
+	}
+	return "last crash: " + why
+}
+
 // WorkerPart is the process for some of a worker's shards. It starts, crashes and catches up by itself.
 type WorkerPart struct {
 	Name        string `json:"name"` // its shards, such as "0-2"
@@ -182,6 +197,7 @@ type WorkerPart struct {
 	Failed     uint64 `json:"failed"`
 	Crashes    uint64 `json:"crashes"`
 	Why        string `json:"why"`
+	WhyIsLoss  bool   `json:"why_is_loss,omitempty"`
 	Unfinished uint64 `json:"unfinished"`
 	OldestMS   int64  `json:"oldest_ms"`
 }

@@ -140,8 +140,8 @@ func (l *Late) hasExpired(ctx context.Context) bool {
 	return status/100 == 4
 }
 
-// Withdraw ends a deferral that is no longer needed. It deletes the real @original if that is still a deferral or a
-// stub. The caller has already marked the record as Withdrawn.
+// Withdraw ends a deferral that is no longer needed. If the real @original still shows "thinking", it says that the bot
+// didn't respond, and if it is a stub, it is deleted. The caller has already marked the record as Withdrawn.
 //
 // The submission of a form (a modal) is the exception. If no node has begun to deliver an answer to it (ClaimedAt is
 // 0), and no delivery has left a stub, the program has never answered. The form's user then gets a message that says
@@ -151,7 +151,7 @@ func (l *Late) Withdraw(ctx context.Context) error {
 	if l.Kind == origin.Modal && wasNeverAnswered {
 		return l.sayFormIsUnanswered(ctx)
 	}
-	err := l.deleteStub(ctx)
+	err := l.endOriginal(ctx)
 	if status, _ := refusalOf(err); err != nil && status/100 != 4 {
 		return err
 	}
@@ -182,15 +182,17 @@ func (l *Late) sayFormIsUnanswered(ctx context.Context) error {
 	return err
 }
 
-// deleteStub deletes the real @original, unless that is a message of the program or the message that the user has
-// clicked. A deferral is first turned into a stub, and the stub's id is committed before the deletion.
-func (l *Late) deleteStub(ctx context.Context) error {
+// endOriginal leaves the real @original alone if that is a message of the program, or the message that the user has
+// clicked. A stub's id is committed before its deletion.
+func (l *Late) endOriginal(ctx context.Context) error {
 	if l.Record.Stub == 0 {
 		m, err := l.fetchMessage(ctx, 0)
-		if err != nil || !m.isDeferralOrStub() {
+		if err != nil || !m.isDeferralOrStub() || m.saysUnanswered() {
 			return err
 		}
-		if err := l.endLoading(ctx, m); err != nil {
+		if m.kind == loading {
+			text := fmt.Appendf(nil, `{"content":%q,"flags":%d}`, deferral.Unanswered, deferral.StubFlag)
+			_, err = l.webhook(ctx, http.MethodPatch, originalPath, content{payload: text})
 			return err
 		}
 		if err := l.save(ctx, func(r *deferral.Record) { r.Stub = m.id() }); err != nil {
@@ -211,6 +213,11 @@ func (m shown) id() discord.Snowflake { return discord.Snowflake(gjson.GetBytes(
 
 func (m shown) isDeferralOrStub() bool { return m.kind == loading || m.kind == stub }
 
+func (m shown) saysUnanswered() bool {
+	hasStubFlag := gjson.GetBytes(m.raw, "flags").Int()&deferral.StubFlag != 0
+	return hasStubFlag && gjson.GetBytes(m.raw, "content").Str == deferral.Unanswered
+}
+
 // messageKind is the part that a message plays for its interaction.
 type messageKind uint8
 
@@ -218,7 +225,7 @@ const (
 	missing     messageKind = iota // Discord has no such message
 	source                         // the message whose component the user has used
 	loading                        // a deferral, which users see as "thinking"
-	stub                           // a former deferral, edited to the text deferral.Stub
+	stub                           // a former deferral, edited to the text deferral.Stub or deferral.Unanswered
 	placeholder                    // a follow-up without content, sent in place of the program's own late deferral
 	answered                       // a message of the program
 )
@@ -239,7 +246,7 @@ func (l *Late) fetchMessage(ctx context.Context, id discord.Snowflake) (m shown,
 		m.kind = source
 	case flags&deferral.FlagLoading != 0:
 		m.kind = loading
-	case id == 0 && deferral.IsStub(gjson.GetBytes(m.raw, "content").Str, flags):
+	case id == 0 && deferral.IsStub(gjson.GetBytes(m.raw, "content").Str, flags), id == 0 && m.saysUnanswered():
 		m.kind = stub
 	case id != 0 && l.Record.Placeholder:
 		m.kind = placeholder

@@ -55,6 +55,9 @@ func failuresOf(r *story.Run) (all []failure) {
 	if r.Died != "" {
 		return append(all, died(r))
 	}
+	if r.End == story.Unanswered {
+		return append(all, failure{kind: api.ErrorUnanswered, title: r.Err, cause: r.Err})
+	}
 	if len(r.Interrupted) > 0 {
 		const title = "A restart interrupted listeners"
 		return append(all, failure{kind: api.ErrorInterrupted, title: title, text: r.Err, cause: title})

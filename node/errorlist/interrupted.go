@@ -53,7 +53,7 @@ func (c *Collector) reportLosses(ctx context.Context) {
 		run := story.Run{
 			Handler: fsm.HandlerOf(fsm.WorkerConsumer), Release: l.Release, Part: l.Part, Began: time.Now(),
 		}
-		f := failure{kind: api.ErrorCrashed, title: "The worker was lost", text: l.Reason(), cause: "lost node"}
+		f := failure{kind: api.ErrorInterrupted, title: "The worker was lost", text: l.Reason(), cause: "lost node"}
 		g := f.group(&story.Event{Bot: l.bot}, &run)
 		g.Nodes = []string{l.Node}
 		records := l.records(run)

@@ -45,6 +45,7 @@ var logCodes = map[string]string{
 	api.ErrorFailed: "handler_failed", api.ErrorPanicked: "handler_panicked",
 	api.ErrorRefused: "handler_refused", api.ErrorCrashed: "worker_ended", api.ErrorCaught: "handler_failed",
 	api.ErrorInterrupted: "worker_ended", api.ErrorDied: "handler_failed",
+	api.ErrorUnanswered: "interaction_unanswered",
 }
 
 func describe(bot string, g *fsm.ErrorGroup, generation uint64) api.ErrorGroup {

@@ -29,36 +29,45 @@ type Workers struct {
 
 // workerHistory is what a node has seen of one worker.
 type workerHistory struct {
-	crashes uint64      // Consumer.Crashes at the last call of note
+	crashes uint64      // Consumer.ProgramCrashes at the last call of note
+	lost    uint64      // the count of Consumer.LostCopies at the last call of note
 	started uint64      // Consumer.Started at the last call of note
 	crashed []time.Time // when the recent crashes were seen
-	// served is when a copy was last seen active, or the worker stopped. It is zero after a crash.
+	// served is when a copy was last seen active, or the worker stopped. It is zero after a crash or a loss.
 	served time.Time
 	// parts has the history of each part of the worker, by the name of its consumer.
 	parts map[string]*workerHistory
-	// crashesOfParts is the sum of the parts' Consumer.Crashes at the last call of Observe.
+	// crashesOfParts is the sum of the parts' Consumer.ProgramCrashes at the last call of Observe.
 	crashesOfParts uint64
 }
 
 // noteIn updates a history, which may be nil, with a consumer's present state.
 func noteIn(past *workerHistory, c *fsm.Consumer, now time.Time) *workerHistory {
-	if past == nil || c.Crashes < past.crashes { // a restore turns the count back
-		past = &workerHistory{crashes: c.Crashes, started: c.Started}
+	if past == nil || c.ProgramCrashes() < past.crashes { // a restore turns the count back
+		past = newHistory(c)
 	}
 	past.note(c, now)
 	return past
 }
 
+func newHistory(c *fsm.Consumer) *workerHistory {
+	return &workerHistory{crashes: c.ProgramCrashes(), lost: c.LostCopies.Count, started: c.Started}
+}
+
 // note updates the history with the worker's present state.
 func (p *workerHistory) note(c *fsm.Consumer, now time.Time) {
-	for range min(c.Crashes-p.crashes, fsm.MaxCopies) {
+	for range min(c.ProgramCrashes()-p.crashes, fsm.MaxCopies) {
 		p.crashed = append(p.crashed, now)
+		p.served = time.Time{}
+	}
+	if c.LostCopies.Count > p.lost {
 		p.served = time.Time{}
 	}
 	if c.Started > p.started { // the crashes were those of a version that is replaced now
 		p.crashed = nil
 	}
-	p.crashes = c.Crashes
+	p.crashes = c.ProgramCrashes()
+	p.lost = c.LostCopies.Count
 	p.started = c.Started
 	p.crashed = slices.DeleteFunc(p.crashed, func(at time.Time) bool { return now.Sub(at) > crashWindow })
 	_, active := c.Active()
@@ -100,7 +109,7 @@ func (ws *Workers) Observe(s *fsm.State, b *fsm.Bot, now time.Time, live bool) *
 		return nil
 	}
 	whole, _ := b.WholeWorker()
-	crashesOfParts := whole.Crashes - c.Crashes
+	crashesOfParts := whole.ProgramCrashes() - c.ProgramCrashes()
 	past := ws.seen[b.Name]
 	if past != nil && crashesOfParts < past.crashesOfParts {
 		// The main consumer has taken over the counts of removed parts, which are no new crashes.
@@ -142,7 +151,8 @@ func describeExec(w *api.Worker, e fsm.Exec) {
 func describeWorker(s *fsm.State, b *fsm.Bot, c *fsm.Consumer, now time.Time) *api.Worker {
 	w := &api.Worker{
 		Bot: b.Name, Copies: []api.WorkerCopy{}, Intents: c.Intents,
-		Version: c.Version, Started: c.Started, Failed: c.Failed, Crashes: c.Crashes, Why: c.LastCrash(),
+		Version: c.Version, Started: c.Started, Failed: c.Failed, Crashes: c.ProgramCrashes(), Why: c.LastCrash(),
+		LostProcesses: c.LostCopies.Count, WhyIsLoss: c.LostCopies.IsLast,
 		Lost: c.Lost, Stale: c.Stale, Thrown: c.Thrown, Late: c.Late, TimedOut: c.TimedOut, Deferred: b.Deferred,
 		Interrupted: b.Interrupted, Superseded: b.Superseded,
 	}

@@ -34,7 +34,8 @@ func describeParts(w *api.Worker, b *fsm.Bot, past *workerHistory, now time.Time
 		c.Stop = main.Stop
 		history := past.parts[c.Name]
 		if history == nil && w.State == api.WorkerReplacing { // a manager's parts are made anew at a planned restart
-			history = &workerHistory{crashes: c.Crashes, started: c.Started, served: past.served}
+			history = newHistory(c)
+			history.served = past.served
 		}
 		histories[c.Name] = noteIn(history, c, now)
 		part := describePart(b, c, now)
@@ -70,7 +71,8 @@ func describePart(b *fsm.Bot, c *fsm.Consumer, now time.Time) api.WorkerPart {
 	part := api.WorkerPart{
 		Name: c.Shards.String(), Shards: c.Shards.IDs, TotalShards: c.Shards.Total,
 		Node: active.Node.ID, Where: active.Where, Release: active.Release,
-		Version: c.Version, Started: c.Started, Failed: c.Failed, Crashes: c.Crashes, Why: c.LastCrash(),
+		Version: c.Version, Started: c.Started, Failed: c.Failed, Crashes: c.ProgramCrashes(),
+		Why: c.LastCrash(), WhyIsLoss: c.LostCopies.IsLast,
 	}
 	if c.Begun {
 		part.Unfinished, part.OldestMS = unfinishedAfter(b, c.Shards, c.Watermark(), now)
@@ -141,7 +143,7 @@ func (f *finder) partsDown(w *api.Worker) bool {
 		message += "; " + events(w.Unfinished) + " waiting, the oldest for " + age(w.OldestMS) + describeWait(w)
 	}
 	if i >= 0 && w.Parts[i].Why != "" && w.RecentCrashes < CrashLoop {
-		message += "; last crash: " + w.Parts[i].Why
+		message += "; " + w.Parts[i].LastUnplannedEnd()
 	}
 	f.add("worker_down", hint, "%s", message)
 	return true

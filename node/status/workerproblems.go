@@ -48,8 +48,8 @@ func (f *finder) worker(b *api.Bot) {
 	f.workerBacklog(w)
 	if w.RecentCrashes >= CrashLoop {
 		f.add("worker_crashing", hintWorkerOutput+"; if the fault is in the code, fix it, and run "+deployCommand(w),
-			"the worker of bot %s has crashed %d times in five minutes; last crash: %s",
-			b.Name, w.RecentCrashes, w.Why)
+			"the worker of bot %s has crashed %d times in five minutes; %s",
+			b.Name, w.RecentCrashes, w.LastUnplannedEnd())
 	}
 	f.failedDeploy(w)
 	// In the other states, worker_down reports the obstacles.
@@ -178,8 +178,8 @@ func (f *finder) failedDeploy(w *api.Worker) {
 		hint = hintWorkerOutput + "; fix the cause, then run `botnode worker restart` or `botnode deploy`"
 	}
 	f.add("worker_deploy_failed", hint,
-		"the new version of bot %s's worker failed to start, so the old process can't be replaced if it ends; "+
-			"last crash: %s", w.Bot, w.Why)
+		"the new version of bot %s's worker failed to start, so the old process can't be replaced if it ends; %s",
+		w.Bot, w.LastUnplannedEnd())
 }
 
 // workerDown says why no copy is active.
@@ -207,7 +207,7 @@ func (f *finder) workerDown(w *api.Worker) {
 	}
 	message += describeWait(w)
 	if w.Why != "" && w.RecentCrashes < CrashLoop { // otherwise worker_crashing reports the crash
-		message += "; last crash: " + w.Why
+		message += "; " + w.LastUnplannedEnd()
 	}
 	f.add("worker_down", hint, "%s", message)
 }

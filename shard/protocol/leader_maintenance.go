@@ -53,8 +53,10 @@ func (l *Leader) planCopies(now Time, s *fsm.State, b *fsm.Bot, live map[string]
 			}
 			l.propose(now, s, fmt.Sprintf("copy %d", cp.ID), &fsm.UpdateCopy{
 				ConsumerRef: fsm.ConsumerRef{Bot: b.Name, Consumer: name}, ID: cp.ID, State: fsm.CopyGone,
-				Why:    "the worker's node stopped responding",
-				Ending: fsm.Ending{Blameless: s.Rules >= fsm.RulesInterruptions},
+				Why: "the worker's node stopped responding",
+				Ending: fsm.Ending{
+					Blameless: s.Rules >= fsm.RulesInterruptions, IsLost: s.Rules >= fsm.RulesLostCopies,
+				},
 			})
 		}
 	}

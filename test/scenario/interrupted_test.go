@@ -5,15 +5,19 @@ package scenario
 import (
 	"regexp"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/testworker"
 	"github.com/botnode/botnode/internal/testkit/wait"
+	"github.com/botnode/botnode/node/status"
 )
 
 // outputMatches waits until the output of a command matches a pattern, and returns the pattern's groups.
@@ -70,11 +74,65 @@ func interruptACommand(t *testing.T, how, title string) {
 	if notice, err := command.Answer(t.Context()); err != nil || notice.Content != text {
 		t.Errorf("the user sees %q: %v", notice.Content, err)
 	}
-	c.statusMatches(other, `interrupted events: 1\n`)
+	c.statusMatches(other, map[string]string{
+		"kill":      `crashes: 1, interrupted events: 1\n  last crash: ` + first,
+		"restart":   `crashes: 0, interrupted events: 1\n  errors`,
+		"lost node": `crashes: 0, processes lost with their node: 1, interrupted events: 1\n  last lost process: ` + first,
+	}[how])
 	listed := c.outputMatches(other, title+`.*\n  interrupted at .*:\n    /pay by user (\d+) .*botnode why (\d+)`, "errors")
 	c.outputMatches(other, `/pay by user`, "errors", "--handler", "pay")
 	c.outputMatches(other, `no errors`, "errors", "--handler", "ping")
 	c.outputMatches(other, `=> the event was interrupted, .*; the user got the notice`, "why", listed[2])
 	c.outputMatches(other, `=> the event was interrupted`, "why", "--user", listed[1])
 	c.outputMatches(other, `interrupted_notice: +`+regexp.QuoteMeta(strconv.Quote(text)), "config", "show")
+}
+
+func TestPowerCutIsNoCrash(t *testing.T) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
+		c := clusterWithWorker(t, idleBot, nil)
+		first := c.Bot().Worker.Node
+		ids := c.Alive()
+		for range status.CrashLoop + 1 {
+			for _, id := range ids {
+				c.Kill9(id)
+			}
+			for _, id := range ids {
+				c.Launch(c.Nodes[id])
+			}
+			c.WaitReady()
+			c.awaitWorker("the bot runs again", func(*api.Worker) bool { return true })
+		}
+		c.statusMatches(first, `crashes: 0, processes lost with their node: \d+\n  last lost process: .* went down`)
+		c.outputMatches(first, `the bot has lost its process on `+first+`: .* went down\n`, "logs")
+		if out := c.OK(first, "status") + c.OK(first, "errors"); strings.Contains(out, "crashed") {
+			t.Error(out)
+		}
+	})
+}
+
+func TestCommandsWithoutAnAnswerAreListed(t *testing.T) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
+		c := clusterWithWorker(t, idleBot, nil)
+		command, err := c.Sim.Interact(sim.Interact{Name: "pay"})
+		c.Must(err)
+		if notice, err := command.Answer(t.Context()); err != nil || notice.Content != deferral.Unanswered {
+			t.Errorf("the user sees %q: %v", notice.Content, err)
+		}
+		c.outputMatches("joe", `pay .*The bot didn't answer`, "errors")
+
+		ids := c.Alive()
+		for _, id := range ids {
+			c.Kill9(id)
+		}
+		_, err = c.Sim.Interact(sim.Interact{Name: "balance"})
+		c.Must(err)
+		time.Sleep(10 * time.Second) // on the virtual clock
+		for _, id := range ids {
+			c.Launch(c.Nodes[id])
+		}
+		c.WaitReady()
+		c.outputMatches("joe", `balance .*The command expired`, "errors")
+	})
 }

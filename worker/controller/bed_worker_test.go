@@ -25,6 +25,7 @@ const patience = 30 * time.Second
 // rules say how a test's worker is run.
 type rules struct {
 	reruns, defers, hasFiles bool
+	hasEmptyFolder           bool // with hasFiles
 }
 
 // hello returns the first message of a supervisor. It is the only function that builds link.Settings.
@@ -39,6 +40,7 @@ func (n *node) hello(r rules) link.Message {
 	}
 	if r.hasFiles {
 		settings.Files = []string{"data"}
+		settings.HasFiles = !r.hasEmptyFolder
 	}
 	return link.Message{Op: link.OpHello, Settings: settings}
 }

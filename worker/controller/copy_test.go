@@ -201,3 +201,20 @@ func TestSupervisorThatLeavesHandsTheBotOver(t *testing.T) {
 			"move: the bot moves from joe to mike", "start: starting the bot")
 	})
 }
+
+func TestEmptyFolderWaitsForTheNodeThatHasTheFirstFiles(t *testing.T) {
+	withSession(t, func(b *bed) {
+		empty := b.joe.supervise(rules{hasFiles: true, hasEmptyFolder: true})
+		expectNothing(b, 2*time.Second, empty.messages)
+		b.mike.supervise(rules{hasFiles: true}).serve()
+		expectNothing(b, time.Minute, empty.messages)
+	})
+}
+
+func TestEmptyFolderStartsIfNoOtherNodeRunsTheWorker(t *testing.T) {
+	withSession(t, func(b *bed) {
+		empty := b.joe.supervise(rules{hasFiles: true, hasEmptyFolder: true})
+		b.pass(10 * time.Second)
+		empty.serve()
+	})
+}

@@ -58,6 +58,23 @@ func (r *runs) listUnanswered(e *fsm.Entry) {
 	r.addToErrorList(event, story.Run{End: story.Failed, Err: text})
 }
 
+// The reasons why a command has got no answer.
+const (
+	unansweredByProgram = "The bot didn't answer; `botnode logs` has what it printed"
+	expiredWhileDown    = "The command expired while the bot was down"
+	expiredWhileBusy    = "The command expired before the bot could begin it"
+)
+
+// listWithoutAnswer adds an event to the list of errors, if it is a worker's slash command. e may be nil.
+func (r *runs) listWithoutAnswer(e *fsm.Entry, reason string) {
+	if r == nil || e == nil || e.Blanked() || !fsm.IsOfWorker(strings.TrimPrefix(r.handler, fsm.ConsumerHandler)) {
+		return
+	}
+	if event := shard.StoryEvent(e, r.generation); event.Kind == origin.Command {
+		r.addToErrorList(event, story.Run{End: story.Unanswered, Err: reason})
+	}
+}
+
 // noteMessage takes any message of the copy's add-on or supervisor, and notes what it says about errors and exits.
 func (r *runs) noteMessage(m *link.Message) {
 	if r == nil {

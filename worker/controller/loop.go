@@ -132,6 +132,9 @@ func (h *Host) carryOut(action protocol.Action) {
 		h.copies[a.Copy].noteSuperseded(a)
 	case protocol.Unanswered:
 		h.copies[a.Copy].runs.listUnanswered(a.Entry)
+	case protocol.NeverAnswered:
+		e := h.recentEvent(a.Interaction.Bot, a.Interaction.Pos)
+		h.copies[a.Copy].runs.listWithoutAnswer(e, unansweredByProgram)
 	case protocol.Began:
 		h.copies[a.Copy].runs.begin(a.Entry, a.Deaths)
 	case protocol.Finished:

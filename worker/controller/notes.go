@@ -23,7 +23,7 @@ type lineage struct {
 	seen map[uint64]bool // the ids of such copies, while the state lists them
 }
 
-// noteChanges writes a line for each deploy and each move that has brought a copy to this node.
+// noteChanges writes a line for each loss, deploy and move that has brought a copy to this node.
 func (h *Host) noteChanges() {
 	if h.o.Output == nil || h.protocol.Idle() {
 		return
@@ -63,6 +63,10 @@ func (l *lineage) follow(b *fsm.Bot, worker *fsm.Consumer, self fsm.NodeRef) (li
 		waitsAsStandby := next.Standby && !next.Serves()
 		if next.State == fsm.CopyOffered || waitsAsStandby || l.seen[next.ID] {
 			continue
+		}
+		if next.Node == self && next.ID == worker.LostCopies.Successor && worker.LostCopies.IsLast {
+			text := subjectOfNote(worker.Shards) + " has lost its process on " + worker.LastCrash()
+			lines = append(lines, botlog.Line{Kind: api.LogStop, Release: next.Release, Text: text})
 		}
 		if next.Node == self && l.last.ID != 0 && next.Parent == 0 { // a child goes with its parent
 			lines = append(lines, describeChange(b, subjectOfNote(worker.Shards), &l.last, next)...)

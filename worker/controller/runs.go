@@ -112,8 +112,10 @@ func (r *runs) noteIdentify(intents discord.Intents, guilds *cache.Cache) {
 func (r *runs) recordTooOld(e *fsm.Entry, workerDown bool) {
 	if workerDown {
 		r.recordSkip(e, story.WorkerDown)
+		r.listWithoutAnswer(e, expiredWhileDown)
 	} else {
 		r.recordSkip(e, story.TooOld)
+		r.listWithoutAnswer(e, expiredWhileBusy)
 	}
 }
 

@@ -61,7 +61,7 @@ type (
 		Interaction *Interaction
 		Text        string
 	}
-	// Withdraw deletes the message that a deferral has left at Discord, and saves that in the interaction's record.
+	// Withdraw ends the message that a deferral has left at Discord, and saves that in the interaction's record.
 	Withdraw struct {
 		*Call
 		Interaction *Interaction
@@ -129,6 +129,11 @@ type (
 		Copy       uint64
 		Entry      *fsm.Entry
 		WorkerDown bool
+	}
+	// NeverAnswered says that a copy has run an interaction, and that no answer is to be expected any more.
+	NeverAnswered struct {
+		Copy        uint64
+		Interaction *Interaction
 	}
 	// Superseded says that an event of a backlog only updates the cache.
 	Superseded struct {

@@ -80,7 +80,16 @@ func (a *awaitedAnswers) anyIsAboutToBeAnswered(now Time) bool {
 func (r *interactionRuns) updateAwaited() {
 	a := &r.awaited
 	before := a.seq
-	a.drop(func(in awaitedAnswer) bool { return in.run.copy != r.copy || !in.userWaits(r.host.at) })
+	a.drop(func(in awaitedAnswer) bool {
+		if in.run.copy != r.copy {
+			return true
+		}
+		isOver := !in.userWaits(r.host.at)
+		if isOver && !in.hasAnswer() && in.run.stage != endedWithError { // a listener's error is listed by itself
+			r.host.emit(NeverAnswered{Copy: r.ID, Interaction: in.Interaction})
+		}
+		return isOver
+	})
 	for i := range a.all {
 		in := &a.all[i]
 		if mayNeedDeferral := in.run.expectsAnswer() && !in.Answered(); mayNeedDeferral != in.reported.MayNeedDeferral {
@@ -98,6 +107,13 @@ func (r *interactionRuns) dropAwaitedOfNextCopy() {
 	r.awaited.drop(func(in awaitedAnswer) bool {
 		return r.events.at(in.Pos) != nil && !slices.Contains(r.copy.life.verdict.lastRuns, in.Pos)
 	})
+}
+
+// hasAnswer reports whether the program has given more than a deferral, even if Discord has refused that.
+func (in *Interaction) hasAnswer() bool {
+	isMoreThanDeferred := in.Answered() && in.answer.acceptedType != deferral.Deferred
+	discordHasRefused := in.answer.mayHaveReachedDiscord() && in.run.answers == 0
+	return isMoreThanDeferred || in.hasWebhookWrite || discordHasRefused
 }
 
 // userWaits reports whether the user of an interaction that has begun has yet to see what has become of it.

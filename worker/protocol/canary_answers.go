@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/internal/events/origin"
 )
 
@@ -79,12 +78,7 @@ func (j *canary) suspectCommands(list *botInteractions) (suspicions []suspicion)
 	return suspicions
 }
 
-func hasAnswer(use *Event) bool {
-	in := use.interaction
-	isMoreThanDeferred := in.Answered() && in.answer.acceptedType != deferral.Deferred
-	discordHasRefused := in.answer.mayHaveReachedDiscord() && in.run.answers == 0
-	return isMoreThanDeferred || in.hasWebhookWrite || discordHasRefused
-}
+func hasAnswer(use *Event) bool { return use.interaction.hasAnswer() }
 
 // noteError is called when a listener of the event at a position has thrown or logged an error.
 func (j *canary) noteError(pos uint64) {

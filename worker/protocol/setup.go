@@ -2,6 +2,8 @@ package protocol
 
 import (
 	"cmp"
+	"slices"
+	"time"
 
 	"github.com/botnode/botnode/fsm"
 )
@@ -39,6 +41,30 @@ func (s *Supervisor) needsFileLimits(state *fsm.State) bool {
 	}
 	n, _ := b.WorkerNode(s.host.Self)
 	return !n.Limits.Equal(s.fileLimits())
+}
+
+// firstFilesWait bounds awaitsFirstFiles, since a node that doesn't run the worker never says whether it has files.
+const firstFilesWait = 10 * time.Second
+
+// awaitsFirstFiles reports whether this node's empty folder has to wait for another node's. The folder of a cluster's
+// first copy becomes the cluster's files, and the node that has the bot's data may only be a moment slower.
+func (s *Supervisor) awaitsFirstFiles(state *fsm.State) bool {
+	b := state.Bot(s.ref.Bot)
+	isEmptyFolder := len(s.settings.Files) > 0 && !s.settings.HasFiles
+	if b == nil || !isEmptyFolder || b.Files.Node != "" || len(b.Files.Paths) > 0 {
+		return false
+	}
+	mayHaveFiles := func(id string) bool {
+		node, _ := state.Node(id)
+		ref := fsm.NodeRef{ID: id, Inc: node.Inc}
+		other, isSetUp := b.WorkerNode(ref)
+		return state.IsUp(ref) && (!isSetUp || other.HasFiles)
+	}
+	if !slices.ContainsFunc(state.Nodes(), mayHaveFiles) {
+		return false
+	}
+	s.awaitsFilesUntil = cmp.Or(s.awaitsFilesUntil, s.host.at.Now+firstFilesWait)
+	return !s.host.due(s.awaitsFilesUntil)
 }
 
 // mayOffer reports whether the supervisor can make offers. It first finds out the bot's user id, because programs read

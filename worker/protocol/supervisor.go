@@ -51,6 +51,8 @@ type Supervisor struct {
 	// call is the one action that the set-up or the leave waits for. After a failed set-up the next is due at retryAt.
 	call    *Call
 	retryAt Time
+	// awaitsFilesUntil ends awaitsFirstFiles. It is 0 until that wait begins.
+	awaitsFilesUntil Time
 	// keepsOneCursor means that the program's processes don't fit the parts: see WorkerCopy.keepOneCursor.
 	keepsOneCursor bool
 
@@ -128,6 +130,7 @@ func (s *Supervisor) step(state *fsm.State) {
 		s.proposeSetUp()
 	case s.needsFileLimits(state):
 		s.call = s.host.propose(&fsm.ReportFileLimits{Bot: s.ref.Bot, Node: s.host.Self, FileLimits: s.fileLimits()})
+	case s.awaitsFirstFiles(state):
 	case s.mayOffer(state):
 		for _, o := range s.offerers {
 			o.makeOffer()

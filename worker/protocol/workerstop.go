@@ -169,12 +169,14 @@ func (l *lifecycle) ending(state *fsm.State) fsm.Ending {
 		return fsm.Ending{}
 	}
 	// A supervisor that loses its link kills its copies, and the node may notice that first.
-	hasOutsideCause := l.shutdown.cause == causeOutside || l.supervisor.linkState != linkOpen
+	hasLostSupervisor := l.supervisor.linkState != linkOpen
+	hasOutsideCause := l.shutdown.cause == causeOutside || hasLostSupervisor
 	crashedSoon := l.shutdown.blamesProgram() && !l.status.hasServedFor(settledAfter, l.now())
 	return fsm.Ending{
 		Interrupted:  uint64(len(l.verdict.interrupted)),
 		Blameless:    l.shutdown.isUnplanned() && (hasOutsideCause || l.copy.hasCrashedOverDiscord()),
 		IsShortLived: crashedSoon && !l.copy.lingering.hasBegun() && state.Rules >= fsm.RulesHome,
+		IsLost:       l.shutdown.isUnplanned() && hasLostSupervisor && state.Rules >= fsm.RulesLostCopies,
 	}
 }
 

@@ -11,7 +11,7 @@ import { number, plural } from './text.js'
 /**
  * @typedef {object} ErrorGroup
  * @property {string} id
- * @property {'failed' | 'panicked' | 'crashed' | 'refused' | 'caught' | 'died' | 'interrupted'} kind
+ * @property {'failed' | 'panicked' | 'crashed' | 'refused' | 'caught' | 'died' | 'interrupted' | 'unanswered'} kind
  * @property {string} [place]
  * @property {boolean} [mixed]
  * @property {number} count

@@ -136,13 +136,14 @@ function stopped({ stop, unfinished, no_replay: noReplay }) {
  * @param {Worker} worker
  * @returns {Content}
  */
-const news = ({ restart, why, recent_crashes: recentCrashes }) => [
+const news = ({ restart, why, why_is_loss: isLoss, recent_crashes: recentCrashes }) => [
   restart?.step === 'waiting' && h('p', { key: 'restart' },
     `A restart waits for a quiet moment, at most ${ms(restart.left_ms ?? 0)}: ${restart.for}`),
   restart?.step === 'migrating' && h('p', { key: 'migration' }, `The deploy's migration runs on ${restart.for}.`),
   restart?.step === 'exec' && h('p', { key: 'exec' }, `It waits for a command of botnode exec on ${restart.for}.`),
   restart?.parts && h('p', { key: 'rolling' }, `${restart.done ?? 0} of ${restart.parts} parts are done.`),
-  why && h('p', { key: 'crash', class: recentCrashes > 0 ? 'facts bad' : 'facts' }, `Last crash: ${why}`),
+  why && h('p', { key: 'crash', class: recentCrashes > 0 ? 'facts bad' : 'facts' },
+    `${isLoss ? 'Last lost process' : 'Last crash'}: ${why}`),
 ]
 
 /**

@@ -45,6 +45,7 @@
  * @property {number} unfinished
  * @property {number} crashes
  * @property {number} recent_crashes
+ * @property {boolean} [why_is_loss]
  * @property {string} why
  *
  * @typedef {object} Part

@@ -180,6 +180,7 @@ const (
 
 	Interrupted End = "interrupted" // its worker's process ended, and it doesn't run again
 	Notified    End = "notified"    // no run, but a node's notice to the user that the worker has restarted
+	Unanswered  End = "unanswered"  // no run, but a worker's command without an answer, for the list of errors
 	DeadMenu    End = "dead_menu"   // no run, but a node's notice to the user that a menu has ended with its process
 )
 

@@ -38,13 +38,17 @@ type Record struct {
 
 	// Stub is the id of the real @original, once that has been edited to the text of the constant Stub.
 	Stub discord.Snowflake
-	// Withdrawn means that the real @original is to be deleted, and Deleted that this is done.
+	// Withdrawn means that the real @original is to be deleted, or to show Unanswered, and Deleted that this is done.
 	Withdrawn, Deleted bool
 
 	// Notice is what the user is to be told in place of the program's answer, and NoticeStage how far that has got.
 	Notice      Notice
 	NoticeStage NoticeStage
 }
+
+// Unanswered takes the place of a node's "thinking" if the program gives no answer. Without the deferral, Discord would
+// have shown an error.
+const Unanswered = "The bot didn't respond."
 
 // FormUnanswered is what the user of a deferred form is told if the program gives no answer.
 const FormUnanswered = "The bot didn't answer this form, perhaps because it was restarted. Please try again."

@@ -1,0 +1,59 @@
+package fsm
+
+import "slices"
+
+// LostCopies tells apart those of a consumer's Crashes that were no fault of its program: the copy was lost with its node,
+// or with its supervisor. It is zero before RulesLostCopies.
+type LostCopies struct {
+	Count uint64
+	// IsLast says that Consumer.Why tells of a loss.
+	IsLast bool
+	// Successor is the id of the copy that has taken the place of the last lost one, or 0 until there is one.
+	Successor uint64
+}
+
+// ProgramCrashes returns the number of crashes as it is shown to users, which leaves the losses out.
+func (c *Consumer) ProgramCrashes() uint64 { return c.Crashes - c.LostCopies.Count }
+
+// classifyCrash says whether the crash that was just recorded for c is a loss.
+func (w *Worker) classifyCrash(s *State, c *Consumer, isLoss bool) {
+	if !s.hasRules(RulesLostCopies) {
+		return
+	}
+	if isLoss {
+		c.LostCopies.Count++
+		c.LostCopies.Successor = 0
+	}
+	c.LostCopies.IsLast = isLoss
+	if c.IsPart() {
+		w.mainConsumer().LostCopies.IsLast = isLoss // it has the part's Why too
+	}
+}
+
+func (c *Consumer) noteSuccessorOfLoss() {
+	if c.LostCopies.Count == 0 || c.LostCopies.Successor != 0 {
+		return
+	}
+	isToServe := func(cp *Copy) bool { return cp.Serves() || (cp.isRunning() && !cp.Standby) }
+	if cp := c.find(isToServe); cp != nil {
+		c.LostCopies.Successor = cp.ID
+	}
+}
+
+func (s *State) anyLostCopies() bool {
+	return slices.ContainsFunc(s.allConsumers(), func(c *Consumer) bool { return c.LostCopies != LostCopies{} })
+}
+
+func (s *State) encodeLostCopies(w *writer) {
+	for _, c := range s.allConsumers() {
+		w.uint(c.LostCopies.Count)
+		w.bool(c.LostCopies.IsLast)
+		w.uint(c.LostCopies.Successor)
+	}
+}
+
+func (s *State) decodeLostCopies(r *reader) {
+	for _, c := range s.allConsumers() {
+		c.LostCopies = LostCopies{Count: r.uint(), IsLast: r.bool(), Successor: r.uint()}
+	}
+}
