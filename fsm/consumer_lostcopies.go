@@ -23,6 +23,9 @@ func (w *Worker) classifyCrash(s *State, c *Consumer, isLoss bool) {
 	if isLoss {
 		c.LostCopies.Count++
 		c.LostCopies.Successor = 0
+		if active := c.find((*Copy).Serves); active != nil && !active.Crashed { // the lost copy didn't serve
+			c.LostCopies.noteSuccessor(active)
+		}
 	}
 	c.LostCopies.IsLast = isLoss
 	if c.IsPart() {
@@ -30,13 +33,10 @@ func (w *Worker) classifyCrash(s *State, c *Consumer, isLoss bool) {
 	}
 }
 
-func (c *Consumer) noteSuccessorOfLoss() {
-	if c.LostCopies.Count == 0 || c.LostCopies.Successor != 0 {
-		return
-	}
-	isToServe := func(cp *Copy) bool { return cp.Serves() || (cp.isRunning() && !cp.Standby) }
-	if cp := c.find(isToServe); cp != nil {
-		c.LostCopies.Successor = cp.ID
+// noteSuccessor is called when a copy starts in order to serve, and when it becomes active.
+func (l *LostCopies) noteSuccessor(cp *Copy) {
+	if l.Count > 0 && l.Successor == 0 {
+		l.Successor = cp.ID
 	}
 }
 

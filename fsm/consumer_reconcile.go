@@ -72,7 +72,6 @@ func (x reconciler) step(mustEnd bool) {
 		x.start(x.bestOffer(active, true), true)
 	}
 	x.noteIntents()
-	x.noteSuccessorOfLoss()
 }
 
 func (x reconciler) noteIntents() {
@@ -322,6 +321,7 @@ func (x reconciler) promote(cp *Copy) {
 	}
 	next := *cp
 	next.State = CopyActive
+	x.LostCopies.noteSuccessor(&next)
 	x.Started = max(x.Started, next.Version)
 	x.noteArrival(next.Supervisor)
 	x.notePromotion(&next)
@@ -344,6 +344,9 @@ func (x reconciler) start(offer *Copy, standby bool) {
 		offer.Placement = x.b.Config.Placement
 		if x.isWorker() {
 			offer.Release = release
+		}
+		if !standby {
+			x.LostCopies.noteSuccessor(offer)
 		}
 	}
 }

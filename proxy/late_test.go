@@ -247,7 +247,8 @@ func TestUnansweredDeferralIsWithdrawn(t *testing.T) {
 			l.pass(7 * time.Second)
 			l.wantShown(deferral.Unanswered)
 			l.answer("(defer) edit:a") // of a promise that the listener hasn't awaited
-			l.wantShown(deferral.Unanswered + " (a)")
+			l.pass(time.Second)
+			l.wantShown("(a)")
 		})
 	}
 	onLateBed(t, "while a client that catches up is away", deferringWorker, func(l *lateBed) {

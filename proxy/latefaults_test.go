@@ -191,7 +191,7 @@ func TestFailedDeliveryIsWithdrawn(t *testing.T) {
 }
 
 func TestAnswerRacesWithTheWithdrawal(t *testing.T) {
-	for _, point := range []string{"before GET", "before PATCH", "before DELETE"} {
+	for _, point := range []string{"before GET", "before PATCH", "after PATCH"} {
 		onLateBed(t, point, deferringWorker, func(l *lateBed) {
 			var reached atomic.Bool
 			l.use("command")

@@ -140,8 +140,8 @@ func (l *Late) hasExpired(ctx context.Context) bool {
 	return status/100 == 4
 }
 
-// Withdraw ends a deferral that is no longer needed. If the real @original still shows "thinking", it says that the bot
-// didn't respond, and if it is a stub, it is deleted. The caller has already marked the record as Withdrawn.
+// Withdraw ends a deferral that is no longer needed. The real @original then says that the bot didn't respond, or
+// is deleted if the user has had an answer or a notice. The caller has already marked the record as Withdrawn.
 //
 // The submission of a form (a modal) is the exception. If no node has begun to deliver an answer to it (ClaimedAt is
 // 0), and no delivery has left a stub, the program has never answered. The form's user then gets a message that says
@@ -155,7 +155,12 @@ func (l *Late) Withdraw(ctx context.Context) error {
 	if status, _ := refusalOf(err); err != nil && status/100 != 4 {
 		return err
 	}
-	return l.save(ctx, func(r *deferral.Record) { r.Deleted = true })
+	knownStub := l.Record.Stub
+	return l.save(ctx, func(r *deferral.Record) {
+		if r.Stub == knownStub { // otherwise an answer has just left a stub, which needs another withdrawal
+			r.Deleted = true
+		}
+	})
 }
 
 // sayFormIsUnanswered tells the user of a form that the bot hasn't answered it. The user can't know otherwise, because
@@ -190,9 +195,14 @@ func (l *Late) endOriginal(ctx context.Context) error {
 		if err != nil || !m.isDeferralOrStub() || m.saysUnanswered() {
 			return err
 		}
-		if m.kind == loading {
+		// A node that has died in a delivery leaves ClaimedAt set, and may have sent the answer.
+		mayHaveAnswer := m.kind == stub && l.Record.ClaimedAt != 0
+		if !mayHaveAnswer && l.Record.Notice == deferral.NoNotice {
 			text := fmt.Appendf(nil, `{"content":%q,"flags":%d}`, deferral.Unanswered, deferral.StubFlag)
 			_, err = l.webhook(ctx, http.MethodPatch, originalPath, content{payload: text})
+			return err
+		}
+		if err := l.endLoading(ctx, m); err != nil {
 			return err
 		}
 		if err := l.save(ctx, func(r *deferral.Record) { r.Stub = m.id() }); err != nil {

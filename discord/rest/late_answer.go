@@ -2,7 +2,6 @@ package rest
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -165,7 +164,11 @@ func (d *delivery) record(r *deferral.Record) {
 	r.Answered = true
 	r.Sum = d.message.hash()
 	r.Original = d.original
-	r.Stub = cmp.Or(r.Stub, d.stub)
+	if r.Stub == 0 && d.stub != 0 { // an earlier withdrawal has left that message in place
+		r.Stub = d.stub
+		r.Withdrawn = false
+		r.Deleted = false
+	}
 	// If the program's deferral is public, and the real @original serves for it, Discord handles the program's next
 	// request as the program expects. Any other deferral has to be filled by FillOwnDeferral.
 	needsHelpToFill := d.Private || d.original != 0

@@ -181,7 +181,7 @@ func TestDeferralThatGetsNoAnswerIsWithdrawn(t *testing.T) {
 		b.pass(10 * time.Second)
 		p.finish(c.pos)
 		b.pass(time.Minute)
-		b.wantLines(b.discord, "POST callback 5", "PATCH @original …", "DELETE @original")
+		b.wantLines(b.discord, "POST callback 5", "PATCH @original The bot didn't respond.")
 	})
 }
 

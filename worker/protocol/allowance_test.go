@@ -169,3 +169,23 @@ func TestRestartWaitsBrieflyForRequests(t *testing.T) {
 		}
 	}
 }
+
+func TestRestartWaitsForTheQueueOfAProgramWithoutAnAddon(t *testing.T) {
+	for busyFor, want := range map[time.Duration]time.Duration{
+		20 * time.Second: 20*time.Second + requestGap, time.Hour: 30 * time.Second,
+	} {
+		p := newOutage(link.Settings{DrainTimeoutMS: 30_000}).loginWithoutAddon()
+		p.pass(5 * time.Second)
+		asked := p.now
+		p.apply(&fsm.RestartConsumer{ConsumerRef: rigWorker, Version: 1})
+		for p.now < asked+busyFor && len(p.stops) == 0 {
+			_, _ = p.copy.Admit(0)
+			p.pass(100 * time.Millisecond)
+			p.copy.EndRequest(p.now)
+		}
+		p.pass(time.Second)
+		if len(p.stops) != 1 || p.stops[0]-asked != want {
+			t.Errorf("busy for %v: asked at %v, stopped at %v", busyFor, asked, p.stops)
+		}
+	}
+}

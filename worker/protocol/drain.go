@@ -82,10 +82,12 @@ const requestGap = 300 * time.Millisecond
 
 // waitsForLastRequests reports whether a copy that has finished its events stays for work that no listener has awaited,
 // such as that on a queue of the program's own. The node sees such work only by its requests, and by the users who wait
-// for an answer. The wait is short, since a periodic job may make requests for ever.
+// for an answer. The wait is short, since a periodic job may make requests for ever. But without an add-on all of the
+// program's work is of that kind, and a backlog may have left it a long queue, so it gets the whole drain timeout.
 func (l *lifecycle) waitsForLastRequests(d drain) bool {
 	l.drainedAt = cmp.Or(l.drainedAt, d.now)
-	if !d.hasTimeLeft() || l.host.due(l.drainedAt+longestPause) {
+	hasHadItsShortWait := l.addons.reportEvents() && l.host.due(l.drainedAt+longestPause)
+	if !d.hasTimeLeft() || hasHadItsShortWait {
 		return false
 	}
 	if l.copy.requests.underWay > 0 || l.copy.interactions.awaited.anyIsAboutToBeAnswered(d.now) {
