@@ -161,8 +161,12 @@ func (q *request) configure(ctx context.Context, bot string, rev uint64, config 
 			return 0, err
 		}
 	}
-	if c.WorkerSettings[link.KeyReplay] != "" {
-		if err := q.needsRules(fsm.KindCountSuperseded, "the key worker_replay (unlike --worker-replay)"); err != nil {
+	for _, key := range []string{link.KeyReplay, link.KeyRestartBlocked} {
+		if c.WorkerSettings[key] == "" {
+			continue
+		}
+		feature := "the key " + key + " (unlike --" + link.SettingKey{Name: key}.Flag() + ")"
+		if err := q.needsRules(fsm.KindCountSuperseded, feature); err != nil {
 			return 0, err
 		}
 	}

@@ -209,6 +209,9 @@ var workerFlags = []flagDef{
 	{scope: scopeStart | scopeRun, name: "worker-replay", value: "WHICH", def: link.ReplayCurrent,
 		usage: "which of the events that came while the bot was away reach its listeners: current (those that no " +
 			"later event has superseded), all (for counting games, bridges and logs), or none (as under pm2)"},
+	{scope: scopeStart | scopeRun, name: "worker-restart-blocked", def: false,
+		usage: "restart a worker whose event loop has been blocked for 5m, or for --worker-event-timeout if that is " +
+			"longer, even if no standby or earlier release can serve"},
 	{scope: scopeStart | scopeRun, name: "worker-canary", value: "DURATION", def: worker.DefaultCanary,
 		usage: "with the setting worker_parts, how long one part runs a new release before the other parts follow"},
 	{scope: scopeStart | scopeRun, name: "worker-quiet-timeout", value: "DURATION", def: worker.DefaultQuietTimeout,

@@ -360,6 +360,8 @@ type Settings struct {
 	LoadTimeoutMS int64 `json:"load_timeout_ms,omitempty"`
 	// Pace makes the node deliver the events of a backlog with pauses between them, and not all at once.
 	Pace bool `json:"pace,omitempty"`
+	// RestartBlocked has a program whose event loop stays blocked restarted, even if nothing else can serve.
+	RestartBlocked bool `json:"restart_blocked,omitempty"`
 	// Replay says which events of a backlog run. If it is empty or unknown to the node, ReplayAll applies.
 	Replay string `json:"replay,omitempty"`
 	// QuietTimeoutMS is how long a deploy waits for a moment in which nobody uses the bot, unless the deploy names

@@ -37,8 +37,11 @@ const (
 	KeyExclusive = "worker_exclusive"
 )
 
-// KeyReplay is the name of the key of Settings.Replay.
-const KeyReplay = "worker_replay"
+// The names of the keys that nodes of 0.3 don't know.
+const (
+	KeyReplay         = "worker_replay"
+	KeyRestartBlocked = "worker_restart_blocked"
+)
 
 // SettingKeys is the only list of those fields.
 var SettingKeys = []SettingKey{
@@ -59,6 +62,7 @@ var SettingKeys = []SettingKey{
 	{"worker_linger", true, timeField(0, func(s *Settings) *int64 { return &s.LingerMS })},
 	{"worker_linger_voice", true, timeField(0, func(s *Settings) *int64 { return &s.VoiceLingerMS })},
 	{"worker_defer", true, switchField(func(s *Settings) *bool { return &s.Defer })},
+	{KeyRestartBlocked, true, switchField(func(s *Settings) *bool { return &s.RestartBlocked })},
 }
 
 // Flag returns the name of the flag that the key overrides.

@@ -79,7 +79,7 @@ func (l *lifecycle) checkBlocked(v *view) {
 		l.probe.foundBlocked = true
 		l.host.emit(Blocked{Copy: l.ID, For: waited})
 	case probeGiveUp:
-		if l.endOfBlockedCopyHelps(v) {
+		if l.settings.RestartBlocked || l.endOfBlockedCopyHelps(v) {
 			l.giveUp(fmt.Sprintf("the program was blocked for %v, and read no event; "+
 				"if it needs that long, raise the limit with `botnode config set worker_event_timeout=DURATION`",
 				waited.Round(time.Second)))

@@ -10,14 +10,15 @@ import (
 
 func TestBlockedProgramIsEndedOnlyIfThatHelps(t *testing.T) {
 	for name, tc := range map[string]struct {
-		hasFallback, hasStandby, hasSecondProcess, isEnded bool
+		hasFallback, hasStandby, hasSecondProcess, ownerWantsIt, isEnded bool
 	}{
 		"nothing else can serve":     {},
 		"an earlier release can":     {hasFallback: true, isEnded: true},
 		"a standby can":              {hasStandby: true, isEnded: true},
 		"another process is held up": {hasSecondProcess: true, isEnded: true},
+		"its owner wants that":       {ownerWantsIt: true, isEnded: true},
 	} {
-		r := newOutage(link.Settings{Standby: tc.hasStandby})
+		r := newOutage(link.Settings{Standby: tc.hasStandby, RestartBlocked: tc.ownerWantsIt})
 		if tc.hasFallback {
 			r.deploy(1)
 			r.exit(r.started[1])
