@@ -135,6 +135,9 @@ func (c *Context) timeToDeferral(limit time.Duration) time.Duration {
 	if n := c.rt.node.Load(); n != nil {
 		distance = n.Distance(c.rt.name)
 	}
+	// A node that has just started can't have checked its clock, and trusts it. The interactions of its outage come
+	// seconds late, and would otherwise expire, whereas a clock that is ahead only causes an early deferral.
+	distance.Measured = true
 	return distance.Wait(limit, discord.Snowflake(c.interactionID()), time.UnixMilli(c.entry.At))
 }
 

@@ -12,7 +12,7 @@ import (
 )
 
 // hintHidden is for a user who sees [hidden] in the bot's output, or doesn't find a value there.
-const hintHidden = "the values of the bot's variables and of its .env are stored as " + redact.Hidden +
+const hintHidden = "the values of the bot's variables and of its .env appear as " + redact.Hidden +
 	"; for one that is no secret, `botnode env plain NAME` ends that"
 
 func (a envCommands) plain() *cobra.Command {

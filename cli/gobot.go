@@ -158,21 +158,22 @@ func (c *goCall) deploy(ctx context.Context) error {
 		return err
 	}
 	return c.change(ctx, api.OccasionDeploy, func(bot *setup.GoBot, ctx context.Context) error {
-		c.noteUnsentVariables(bot.Variables())
+		c.noteUnsentVariables(bot.UsedVariables())
 		return bot.Deploy(ctx)
 	})
 }
 
-// noteUnsentVariables names the variables of the folder's .env that the bot lacks, or has with another value.
-func (c *goCall) noteUnsentVariables(have []string) {
+// noteUnsentVariables names the variables of the folder's .env whose values the bot has never had. It mustn't suggest
+// the import of a secret that has been replaced.
+func (c *goCall) noteUnsentVariables(used []string) {
 	file, _ := envfile.Read(filepath.Join(c.target.botFolder, envFile)) // it is only read for a note
 	values, _ := file.Values()
 	maps.DeleteFunc(values, func(name, value string) bool {
-		return setup.IsNodeVariable(name) || value == "" || slices.Contains(have, name+"="+value)
+		return setup.IsNodeVariable(name) || value == "" || slices.Contains(used, name+"="+value)
 	})
 	if len(values) > 0 {
 		c.progress.printf("note: a deploy doesn't send .env, where %s differs from the bot's variables; "+
-			"`botnode env import .env` sends it\n", visible(strings.Join(slices.Sorted(maps.Keys(values)), ", ")))
+			"`botnode env set NAME` changes one\n", visible(strings.Join(slices.Sorted(maps.Keys(values)), ", ")))
 	}
 }
 
@@ -219,10 +220,16 @@ func (c *goCall) releases(ctx context.Context) error {
 		return c.printJSON(versions)
 	}
 	t := newTable(c.style, "build", "state")
-	if versions.Unfinished != "" {
-		t.add(versions.Unfinished, "unfinished; if its command was interrupted, run that again")
+	const cure = "unfinished; if its command was interrupted, run that again"
+	switch versions.Unfinished {
+	case "":
+		t.add(versions.Build, "live")
+	case versions.Build:
+		t.add(versions.Build, "live, but a restart or a change of variables is "+cure)
+	default:
+		t.add(versions.Unfinished, cure)
+		t.add(versions.Build, "live")
 	}
-	t.add(versions.Build, "live")
 	if versions.Previous != "" {
 		t.add(versions.Previous, "kept for a rollback")
 	}

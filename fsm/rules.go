@@ -167,6 +167,9 @@ const RulesLeftOut = 11
 // RulesLostCopies are the first rules under which a copy that was lost with its node is told apart from a crash.
 const RulesLostCopies = 11
 
+// RulesUnanswered are the first rules whose nodes all know the message that says that the bot didn't respond.
+const RulesUnanswered = 11
+
 // rulesSettings are the first rules under which a bot's settings override the nodes' flags for workers and alerts.
 const rulesSettings = 10
 

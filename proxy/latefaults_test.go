@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/worker/link"
 )
@@ -179,7 +180,7 @@ func TestFailedDeliveryIsWithdrawn(t *testing.T) {
 		l.want("the status", status/100, 5)
 		l.want("the error has the token", strings.Contains(body.Raw, l.in.Token), false)
 		l.finish()
-		l.awaitShown("", 8*time.Second)
+		l.awaitShown("("+deferral.Unanswered+")", 8*time.Second)
 	})
 	onLateBed(t, "a dead node", deferringClient, func(l *lateBed) {
 		l.use("command")

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/diagnostics/redact"
 	"github.com/botnode/botnode/internal/hosts/project"
 	"github.com/botnode/botnode/internal/hosts/ssh"
@@ -91,8 +92,13 @@ func (b *GoBot) checkHosts(ctx context.Context) error {
 		return missing
 	}
 	nodes := newRolling(b.r)
-	if err := nodes.observeAll(ctx); err != nil || nodes.hadQuorum {
-		return cmp.Or(err, missing)
+	for end := time.Now().Add(leaderWait); time.Now().Before(end); { // they may only be electing their leader
+		if err := nodes.observeAll(ctx); err != nil || nodes.hadQuorum {
+			return cmp.Or(err, missing)
+		}
+		if err := pause.For(ctx, observeEvery); err != nil {
+			return err
+		}
 	}
 	b.r.printf("note: the bot is down, so this goes on without a host: %s\n  %s\n", missing.Error(), errs.Hint(missing))
 	return nil
@@ -125,10 +131,13 @@ func (b *GoBot) Versions() GoVersions {
 // Variables returns the bot's environment variables as NAME=value, sorted.
 func (b *GoBot) Variables() []string { return pairsOf(b.r.found.accepted().settings) }
 
+// UsedVariables is Variables with the values that the bot has had, or has failed to start with.
+func (b *GoBot) UsedVariables() []string { return b.r.found.usedVariables() }
+
 // Hider returns a function that hides the bot's token and the present and former values of its variables, but for the
 // plain names.
 func (b *GoBot) Hider(plain []string) func(string) string {
-	return redact.New(append(redact.ValuesOf(b.r.found.usedVariables(), plain), b.r.token))
+	return redact.New(append(redact.ValuesOf(b.UsedVariables(), plain), b.r.token))
 }
 
 // Nodes returns the way to each node, by the node's id.

@@ -93,7 +93,9 @@ func (r *run) lookAtGo(ctx context.Context, f *facts) (err error) {
 			maps.Copy(f.goBuild.Sums, m.record.Go.Build.Sums)
 		}
 	}
-	lacking := f.machinesThat(func(m *machine) bool { return m.wanted && m.arch() != "" && !f.hasBinaryFor(m) })
+	lacking := f.machinesThat(func(m *machine) bool {
+		return m.wanted && m.arch() != "" && !f.anyHostHas(f.goBuild.Sums[m.arch()])
+	})
 	if len(lacking) == 0 {
 		return ctx.Err()
 	}
@@ -114,9 +116,9 @@ func (f *facts) isDownSinceFirstSetup() bool {
 	return f.cluster == nil && first != nil && first.serial() == 0 && f.known.Cluster != f.members()[0].cluster()
 }
 
-func (f *facts) hasBinaryFor(m *machine) bool {
-	hasIt := func(other *machine) bool { return slices.Contains(other.builds, f.goBuild.Sums[m.arch()]) }
-	return slices.ContainsFunc(f.machines, hasIt)
+// anyHostHas reports whether some host has the binary with a checksum.
+func (f *facts) anyHostHas(sum string) bool {
+	return slices.ContainsFunc(f.machines, func(m *machine) bool { return slices.Contains(m.builds, sum) })
 }
 
 // restoresKnownVariables reports whether the bot gets the variables that this computer has kept of its earlier cluster.

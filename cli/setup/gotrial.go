@@ -37,6 +37,9 @@ func (b *GoBot) change(ctx context.Context, target goTarget) error {
 	if err == nil {
 		err = r.accept(ctx, &target)
 	}
+	if errors.Is(ctx.Err(), context.Canceled) && err != nil { // Ctrl-C prints no error
+		r.printf("note: only some nodes may have this change; run the same command again to finish it\n")
+	}
 	if err != nil {
 		return withRetryHint(err)
 	}
@@ -72,9 +75,17 @@ func (g *rolling) prepare(ctx context.Context) error {
 	if len(hosts) < 3 {
 		g.printf("note: with fewer than three machines, the bot pauses during each restart\n")
 	}
+	accepted := g.found.accepted()
 	for _, m := range g.found.reached() {
-		if err := g.sendBuild(ctx, m, target.recordFor(m)); err != nil {
-			return err
+		needed := []*record{target.recordFor(m)}
+		// A host that has missed the last change lacks the build that a failure would put back.
+		if before := accepted.recordFor(m); g.found.anyHostHas(before.Go.sum()) {
+			needed = append(needed, before)
+		}
+		for _, c := range needed {
+			if err := g.sendBuild(ctx, m, c); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

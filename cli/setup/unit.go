@@ -16,6 +16,7 @@ import (
 	"github.com/botnode/botnode/deploy"
 	"github.com/botnode/botnode/internal/base/shellword"
 	"github.com/botnode/botnode/internal/hosts/instance"
+	"github.com/botnode/botnode/internal/system/crash"
 )
 
 // unitPath is where systemd lets a unit find programs.
@@ -115,8 +116,14 @@ func (c *record) dropIn() string {
 	return overwritten + text.String()
 }
 
-// goDropIn has a bot in Go restarted after a plain panic, which prints one stack and exits with 2.
-const goDropIn = "Environment=GOTRACEBACK=single\nRestartPreventExitStatus=\n"
+// goDropIn has a bot in Go restarted after a plain panic, which prints one stack and exits with 2. After an end that has
+// left no output of a crash, as with log.Fatal or a lack of memory, it gives the next process a line for its errors.
+const goDropIn = `Environment=GOTRACEBACK=single
+RestartPreventExitStatus=
+ExecStopPost=-/bin/sh -c 'file=$$STATE_DIRECTORY/` + crash.FileName + `; ` +
+	`[ "$$SERVICE_RESULT" = success ] || [ -s "$$file" ] || ` +
+	`echo "its process has ended ($$SERVICE_RESULT $$EXIT_STATUS); botnode logs has its last output" >"$$file"'
+`
 
 // binary returns the path of the node's program.
 func (c *record) binary() string {

@@ -52,6 +52,8 @@ type Late struct {
 	ForClients bool
 	// Notice is the text that Defer sends if the record says that the bot was stopped.
 	Notice string
+	// SaysUnanswered lets Withdraw leave the text deferral.Unanswered, which an older node would take for an answer.
+	SaysUnanswered bool
 }
 
 // RecordStore keeps the record of one interaction.
@@ -197,7 +199,7 @@ func (l *Late) endOriginal(ctx context.Context) error {
 		}
 		// A node that has died in a delivery leaves ClaimedAt set, and may have sent the answer.
 		mayHaveAnswer := m.kind == stub && l.Record.ClaimedAt != 0
-		if !mayHaveAnswer && l.Record.Notice == deferral.NoNotice {
+		if l.SaysUnanswered && !mayHaveAnswer && l.Record.Notice == deferral.NoNotice {
 			text := fmt.Appendf(nil, `{"content":%q,"flags":%d}`, deferral.Unanswered, deferral.StubFlag)
 			_, err = l.webhook(ctx, http.MethodPatch, originalPath, content{payload: text})
 			return err

@@ -322,6 +322,7 @@ func (f *finder) nodes() {
 			"%s", overdue)
 	}
 	f.thinnedBackups()
+	f.differentVersions()
 	if f.Status.Insecure {
 		f.add("insecure", "use TLS between the nodes", "this node runs with --insecure")
 	}

@@ -37,3 +37,22 @@ func (f *finder) rules() {
 			inForce, f.Holds[nodes[0]], strings.Join(nodes, ", "))
 	}
 }
+
+// differentVersions notes an upgrade or a deploy that isn't finished.
+func (f *finder) differentVersions() {
+	var versions groups
+	for _, node := range f.Status.Nodes {
+		if node.Alive {
+			versions.add(node.Version, node.ID)
+		}
+	}
+	if len(versions) < 2 {
+		return
+	}
+	var texts []string
+	for _, g := range versions {
+		texts = append(texts, g.key+" on "+g.String())
+	}
+	f.note("versions_differ", "if an upgrade or a deploy was interrupted, run it again",
+		"the nodes run different versions: %s", strings.Join(texts, "; "))
+}

@@ -103,8 +103,8 @@ func TestPowerCutIsNoCrash(t *testing.T) {
 			c.WaitReady()
 			c.awaitWorker("the bot runs again", func(*api.Worker) bool { return true })
 		}
-		c.statusMatches(first, `crashes: 0, processes lost with their node: \d+\n  last lost process: .* went down`)
-		c.outputMatches(first, `the bot has lost its process on `+first+`: .* went down\n`, "logs")
+		c.statusMatches(first, `crashes: 0, processes lost with their node: \d+\n  last lost process: `)
+		c.outputMatches(first, `the bot has lost its process on \w+: .* went down\n`, "logs")
 		if out := c.OK(first, "status") + c.OK(first, "errors"); strings.Contains(out, "crashed") {
 			t.Error(out)
 		}

@@ -127,7 +127,7 @@ func TestLogsFollowTheBotThroughACrashAndAKill(t *testing.T) {
 		interrupt()
 		res := <-followed
 		story := []string{
-			first + ` out \| got before`, "botnode: the bot has lost its process on " + first,
+			first + ` out \| got before`, "botnode: the bot has lost its process on " + first + ": .*",
 			fmt.Sprintf("botnode: the bot moves from %s to %s", first, second),
 			second + " botnode: starting the bot", second + ` out \| got after`,
 		}

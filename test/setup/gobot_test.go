@@ -77,6 +77,15 @@ func (s goSite) runs(version, secret string) {
 	s.run(0, `botnode node list --json | grep '"version"' | sort -u | wc -l | grep -x 1`)
 }
 
+// eventually runs a command until its output has a text.
+func (s goSite) eventually(line, text string) {
+	s.t.Helper()
+	wait.For(s.t, line, func() error {
+		out := s.run(0, line+" || true")
+		return wait.That(strings.Contains(out, text), "%s", out)
+	})
+}
+
 // answersPing asserts that the version "reading" has got its intent.
 func (s goSite) answersPing() {
 	s.t.Helper()
@@ -146,6 +155,7 @@ func TestEverydayCommandsOfAGoBot(t *testing.T) {
 	s.discord.DisallowIntents(0)
 	s.awaitRestarts("exec botnode deploy", 2).Close()
 	s.run(0, "botnode releases", "unfinished")
+	s.eventually("botnode status", "the nodes run different versions")
 	s.run(0, "botnode deploy", "all nodes run build", "saved a backup")
 	s.runs("reading", greeting)
 	s.answersPing()
@@ -206,7 +216,9 @@ func TestDeploysOfAGoBotThatGoWrong(t *testing.T) {
 	s.run(3, "botnode deploy", "--remove "+name)
 	s.run(0, "botnode setup --yes --remove "+name)
 	s.runs("first", "changed")
-	s.run(0, "botnode deploy")
+	if out := s.run(0, "botnode deploy"); strings.Contains(out, "GREETING") {
+		t.Errorf("the deploy suggests the replaced value of .env:\n%s", out)
+	}
 	s.runs("second", "changed")
 }
 
@@ -220,6 +232,7 @@ func TestGoBotInACrashLoopWithAHostDown(t *testing.T) {
 		s.on(m, "touch /opt/bot/breaks-second; systemctl restart botnode")
 	}
 	s.run(0, "botnode rollback", "goes on without a host", "--remove c", "going back from build")
+	s.eventually("botnode errors", "its process has ended (exit-code 1)")
 	if got, want := s.answerTo(s.command("about")), fmt.Sprintf("first %x", greeting); got != want {
 		t.Fatalf("the bot answers %q, want %q", got, want)
 	}

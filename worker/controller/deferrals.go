@@ -42,6 +42,11 @@ func (h *Host) withdrawDeferral(a protocol.Withdraw) {
 		if err != nil {
 			return fsm.Result{}, err
 		}
+		h.o.Backend.View(func(s *fsm.State) {
+			b := s.Bot(a.Interaction.Bot)
+			wantsNotices := b != nil && b.Config.NoticeText(deferral.Interrupted) != ""
+			late.SaysUnanswered = wantsNotices && s.Rules >= fsm.RulesUnanswered
+		})
 		return fsm.Result{}, late.Withdraw(ctx)
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/botnode/botnode/internal/diagnostics/errpattern"
 	"github.com/botnode/botnode/internal/diagnostics/stack"
 	"github.com/botnode/botnode/internal/diagnostics/story"
+	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/internal/events/origin"
 	"github.com/botnode/botnode/shard"
 	"github.com/botnode/botnode/worker/link"
@@ -60,10 +61,21 @@ func (r *runs) listUnanswered(e *fsm.Entry) {
 
 // The reasons why a command has got no answer.
 const (
-	unansweredByProgram = "The bot didn't answer; `botnode logs` has what it printed"
+	unansweredByProgram = "The bot didn't answer in time; `botnode logs` has what it printed"
 	expiredWhileDown    = "The command expired while the bot was down"
 	expiredWhileBusy    = "The command expired before the bot could begin it"
 )
+
+// listNeverAnswered lists a command that the worker hasn't answered, unless a handler in Go or a client has. Discord has
+// then refused the node's deferral. Host.mu is held.
+func (h *Host) listNeverAnswered(a protocol.NeverAnswered) {
+	in := a.Interaction
+	record := h.deferralRecord(in.Bot, in.Token)
+	isAnsweredByOther := !in.Answered() && (record.Answered || record.Outcome == deferral.Preceded)
+	if !isAnsweredByOther {
+		h.copies[a.Copy].runs.listWithoutAnswer(h.recentEvent(in.Bot, in.Pos), unansweredByProgram)
+	}
+}
 
 // listWithoutAnswer adds an event to the list of errors, if it is a worker's slash command. e may be nil.
 func (r *runs) listWithoutAnswer(e *fsm.Entry, reason string) {

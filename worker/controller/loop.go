@@ -133,8 +133,7 @@ func (h *Host) carryOut(action protocol.Action) {
 	case protocol.Unanswered:
 		h.copies[a.Copy].runs.listUnanswered(a.Entry)
 	case protocol.NeverAnswered:
-		e := h.recentEvent(a.Interaction.Bot, a.Interaction.Pos)
-		h.copies[a.Copy].runs.listWithoutAnswer(e, unansweredByProgram)
+		h.listNeverAnswered(a)
 	case protocol.Began:
 		h.copies[a.Copy].runs.begin(a.Entry, a.Deaths)
 	case protocol.Finished:

@@ -128,9 +128,10 @@ func (b *bed) command() command {
 
 // answer sends a message as the first answer to a command.
 func (p *program) answer(c command, text string) <-chan outcome {
-	path := fmt.Sprintf("/interactions/%d/token/callback", c.id)
-	return p.request(c.pos, http.MethodPost, path, fmt.Sprintf(`{"type":4,"data":{"content":%q}}`, text))
+	return p.request(c.pos, http.MethodPost, c.callbackPath(), fmt.Sprintf(`{"type":4,"data":{"content":%q}}`, text))
 }
+
+func (c command) callbackPath() string { return fmt.Sprintf("/interactions/%d/token/callback", c.id) }
 
 // withCommand runs a test when a program at joe has begun a command.
 func withCommand(t *testing.T, r rules, test func(*bed, *program, command)) {
@@ -176,12 +177,26 @@ func TestLateAnswerFillsTheDeferral(t *testing.T) {
 	})
 }
 
+const listedAsUnanswered = " unanswered The bot didn't answer in time; `botnode logs` has what it printed"
+
 func TestDeferralThatGetsNoAnswerIsWithdrawn(t *testing.T) {
 	withCommand(t, rules{defers: true}, func(b *bed, p *program, c command) {
 		b.pass(10 * time.Second)
 		p.finish(c.pos)
 		b.pass(time.Minute)
 		b.wantLines(b.discord, "POST callback 5", "PATCH @original The bot didn't respond.")
+		b.wantLines(&b.errorList, fmt.Sprint(c.pos, listedAsUnanswered))
+	})
+}
+
+func TestProgramsOwnDeferralThatGetsNoAnswerIsListed(t *testing.T) {
+	withCommand(t, rules{defers: true}, func(b *bed, p *program, c command) {
+		b.wantStatus(p.request(c.pos, http.MethodPost, c.callbackPath(), `{"type":5}`), http.StatusNoContent)
+		p.finish(c.pos)
+		b.pass(10 * time.Minute)
+		b.wantLines(&b.errorList)
+		b.pass(10 * time.Minute)
+		b.wantLines(&b.errorList, fmt.Sprint(c.pos, listedAsUnanswered))
 	})
 }
 

@@ -171,11 +171,14 @@ func TestRestartWaitsBrieflyForRequests(t *testing.T) {
 }
 
 func TestRestartWaitsForTheQueueOfAProgramWithoutAnAddon(t *testing.T) {
-	for busyFor, want := range map[time.Duration]time.Duration{
-		20 * time.Second: 20*time.Second + requestGap, time.Hour: 30 * time.Second,
+	for _, tc := range []struct{ uptime, busyFor, want time.Duration }{
+		{5 * time.Second, 20 * time.Second, 20*time.Second + requestGap},
+		{5 * time.Second, time.Hour, 30 * time.Second},
+		{backlogQueueLasts + time.Minute, time.Hour, longestPause},
 	} {
 		p := newOutage(link.Settings{DrainTimeoutMS: 30_000}).loginWithoutAddon()
-		p.pass(5 * time.Second)
+		p.pass(tc.uptime)
+		busyFor, want := tc.busyFor, tc.want
 		asked := p.now
 		p.apply(&fsm.RestartConsumer{ConsumerRef: rigWorker, Version: 1})
 		for p.now < asked+busyFor && len(p.stops) == 0 {

@@ -28,13 +28,15 @@ type awaitedAnswers struct {
 type awaitedAnswer struct {
 	*Interaction
 	reported fsm.AwaitedAnswer
+	// isJudged means that judgeAnswer has decided whether the interaction has got an answer.
+	isJudged bool
 }
 
 func (a *awaitedAnswers) add(in *Interaction) {
 	if len(a.all) == fsm.MaxAwaited {
 		a.all = slices.Delete(a.all, 0, 1)
 	}
-	a.all = append(a.all, awaitedAnswer{in, fsm.NewAwaitedAnswer(in.Pos, in.readAt, in.Token)})
+	a.all = append(a.all, awaitedAnswer{Interaction: in, reported: fsm.NewAwaitedAnswer(in.Pos, in.readAt, in.Token)})
 	a.seq++
 }
 
@@ -80,16 +82,10 @@ func (a *awaitedAnswers) anyIsAboutToBeAnswered(now Time) bool {
 func (r *interactionRuns) updateAwaited() {
 	a := &r.awaited
 	before := a.seq
-	a.drop(func(in awaitedAnswer) bool {
-		if in.run.copy != r.copy {
-			return true
-		}
-		isOver := !in.userWaits(r.host.at)
-		if isOver && !in.hasAnswer() && in.run.stage != endedWithError { // a listener's error is listed by itself
-			r.host.emit(NeverAnswered{Copy: r.ID, Interaction: in.Interaction})
-		}
-		return isOver
-	})
+	for i := range a.all {
+		r.judgeAnswer(&a.all[i])
+	}
+	a.drop(func(in awaitedAnswer) bool { return in.run.copy != r.copy || !in.userWaits(r.host.at) })
 	for i := range a.all {
 		in := &a.all[i]
 		if mayNeedDeferral := in.run.expectsAnswer() && !in.Answered(); mayNeedDeferral != in.reported.MayNeedDeferral {
@@ -99,6 +95,20 @@ func (r *interactionRuns) updateAwaited() {
 	}
 	if a.seq != before {
 		r.reports.progressChanged = true
+	}
+}
+
+// judgeAnswer reports an interaction whose time for an answer is up, unless it has one or its listener has thrown.
+func (r *interactionRuns) judgeAnswer(in *awaitedAnswer) {
+	at := r.host.at
+	mayStillBeAnswered := in.userWaits(at) && millis(at.Wall-in.readAt) < deferredLife
+	if in.isJudged || in.run.copy != r.copy || mayStillBeAnswered {
+		return
+	}
+	in.isJudged = true
+	isAnswerOnItsWay := in.run.answers > 0 && !in.Answered()
+	if !in.hasAnswer() && !isAnswerOnItsWay && in.run.stage != endedWithError {
+		r.host.emit(NeverAnswered{Copy: r.ID, Interaction: in.Interaction})
 	}
 }
 

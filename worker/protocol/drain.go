@@ -80,13 +80,17 @@ func (l *lifecycle) stopIfDrained(v *view, more bool) {
 // requestGap is how long a program must have made no request, and finished no event, to count as done with its work.
 const requestGap = 300 * time.Millisecond
 
+// backlogQueueLasts is how long after its start a program may still be working off the events that had waited for it.
+const backlogQueueLasts = 5 * time.Minute
+
 // waitsForLastRequests reports whether a copy that has finished its events stays for work that no listener has awaited,
 // such as that on a queue of the program's own. The node sees such work only by its requests, and by the users who wait
 // for an answer. The wait is short, since a periodic job may make requests for ever. But without an add-on all of the
-// program's work is of that kind, and a backlog may have left it a long queue, so it gets the whole drain timeout.
+// program's work is of that kind, so while the backlog of its start may have left it a queue, it gets the drain timeout.
 func (l *lifecycle) waitsForLastRequests(d drain) bool {
 	l.drainedAt = cmp.Or(l.drainedAt, d.now)
-	hasHadItsShortWait := l.addons.reportEvents() && l.host.due(l.drainedAt+longestPause)
+	mayHaveLongQueue := !l.addons.reportEvents() && !l.status.hasServedFor(backlogQueueLasts, d.now)
+	hasHadItsShortWait := !mayHaveLongQueue && l.host.due(l.drainedAt+longestPause)
 	if !d.hasTimeLeft() || hasHadItsShortWait {
 		return false
 	}

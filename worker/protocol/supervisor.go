@@ -130,8 +130,7 @@ func (s *Supervisor) step(state *fsm.State) {
 		s.proposeSetUp()
 	case s.needsFileLimits(state):
 		s.call = s.host.propose(&fsm.ReportFileLimits{Bot: s.ref.Bot, Node: s.host.Self, FileLimits: s.fileLimits()})
-	case s.awaitsFirstFiles(state):
-	case s.mayOffer(state):
+	case s.mayOffer(state) && !s.awaitsFirstFiles(state): // in this order, since no node can offer before the token
 		for _, o := range s.offerers {
 			o.makeOffer()
 		}

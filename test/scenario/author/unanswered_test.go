@@ -13,6 +13,7 @@ import (
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/author/interactions"
+	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/diagnostics/metrics"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -106,5 +107,29 @@ func TestFailedCommandsAreNamedAndOver(t *testing.T) {
 		}
 		time.Sleep(2 * time.Minute)
 		wait.Until(t, "a program without use for it drops it", func() bool { return len(c.deadLetters()) == 0 })
+	})
+}
+
+func TestCommandOfAnOutageIsDeferredByANodeThatHasJustStarted(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		slowBot := func() *botnode.Bot {
+			b := botnode.New()
+			botnode.Slash(b, "work", "Takes long", func(i *botnode.Interaction, _ struct{}) error {
+				if err := pause.For(i, 5*time.Second); err != nil {
+					return err
+				}
+				return i.Announcef("done")
+			})
+			return b
+		}
+		c := start(t, slowBot, setup{})
+		c.settle()
+		c.Kill("joe")
+		command := c.interact(sim.Interact{Name: "work"})
+		time.Sleep(1500 * time.Millisecond)
+		must(t, c.Restart(c.ctx, "joe"))
+		if answer, err := command.Answer(c.ctx); err != nil || answer.Content != "done" {
+			t.Errorf("the user sees %q: %v", answer.Content, err)
+		}
 	})
 }
