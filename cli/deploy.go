@@ -129,8 +129,13 @@ func (a deployCommands) deploy() *cobra.Command {
 			from.Dir = args[0]
 		}
 		from.TokenFile, _ = a.env("BOTNODE_ADMIN_TOKEN_FILE")
-		if o.Command, err = a.projectCommand(from.Dir); err != nil {
+		file, err := a.projectFile(from.Dir)
+		if err != nil {
 			return nil, err
+		}
+		if file != nil {
+			o.Command = &file.Command
+			from.Folders = file.Folders
 		}
 		r, err := newRollout(ctx, n)
 		if err != nil {

@@ -17,9 +17,9 @@ import (
 
 const hintNewerRules = "upgrade all nodes, as with `botnode setup --upgrade`, and run `botnode upgrade finalize`"
 
-// projectCommand returns the command of the project file that goes with a deploy of dir, or nil if there is no such
-// file. A file above dir may be a stranger's, so it counts only if the cluster was found by it.
-func (a deployCommands) projectCommand(dir string) (*[]string, error) {
+// projectFile returns the project file that goes with a deploy of dir, or nil if there is no such file. A file above
+// dir may be a stranger's, so it counts only if the cluster was found by it.
+func (a deployCommands) projectFile(dir string) (*project.File, error) {
 	folder, found := project.FolderOf(dir)
 	if !found {
 		return nil, nil //nolint:nilnil // the release keeps the current command
@@ -34,7 +34,7 @@ func (a deployCommands) projectCommand(dir string) (*[]string, error) {
 	if err != nil {
 		return nil, &usageError{err}
 	}
-	return &file.Command, nil
+	return file, nil
 }
 
 // commandForHosts returns a command that was typed on a system as a project's hosts need it. Another node may run that

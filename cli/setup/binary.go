@@ -8,7 +8,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"debug/buildinfo"
-	"debug/elf"
 	"errors"
 	"fmt"
 	"io"
@@ -18,12 +17,12 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
-	"slices"
 	"strings"
 	"time"
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/hosts/ssh"
+	"github.com/botnode/botnode/internal/workerfiles/compiled"
 )
 
 const (
@@ -115,7 +114,8 @@ func (b *binaries) find(arch, version string) binarySource {
 		places = []string{b.given}
 	case runsThere:
 		s.fallback = self
-		if isStatic(self) {
+		// A program from `go install` isn't static: it needs the C library of its computer, or a newer one.
+		if target, isCompiled := compiled.TargetOf(self); isCompiled && target.Loader == "" {
 			places = nil
 		}
 	}
@@ -129,16 +129,6 @@ func (b *binaries) find(arch, version string) binarySource {
 		s.isOwn = true
 	}
 	return s
-}
-
-// isStatic reports whether a program needs no C library. One from `go install` needs that of its computer, or a newer.
-func isStatic(program string) bool {
-	file, err := elf.Open(program)
-	if err != nil {
-		return false
-	}
-	defer func() { _ = file.Close() }() // it was only read
-	return !slices.ContainsFunc(file.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP })
 }
 
 // getBinary is the step that gets a binary. If no static one can be had, the hosts may well run this program, and the

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/internal/hosts/ssh"
+	"github.com/botnode/botnode/internal/workerfiles/compiled"
 )
 
 // serverWith returns a folder whose scripts this machine runs. A name that ends in a slash is an empty folder.
@@ -92,9 +93,37 @@ func TestEachFileIsTakenOrNamed(t *testing.T) {
 	}
 }
 
+func TestFoldersThatAreLeftBehindAreMade(t *testing.T) {
+	server := map[string]string{}
+	for name := range strings.FieldsSeq(`bot.js bot.log logs/errors/1.log logs/1.log tmp/ src/a.js src/logs/a.log
+		data/a.json data/logs/a.log dist/a.js dist/maps/a.js.map node_modules/a/b docs/old.md`) {
+		server[name] = ""
+	}
+	release := map[string]string{"bot.js": "code", "src/a.js": "code", "docs/new.md": ""}
+	read := func() []string {
+		b, err := readBotFolder(t.Context(), &Options{
+			Dir: folderWith(t, release), From: serverWith(t, server), Files: []string{"data"},
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return b.foldersToMake()
+	}
+	if got, want := fmt.Sprint(read()), "[logs logs/errors src/logs tmp]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	for i := range 2 * maxFolders {
+		server[fmt.Sprintf("cache/%d/a", i)] = ""
+	}
+	const want = "[cache logs logs/errors src/logs tmp]"
+	if got := fmt.Sprint(read()); got != want {
+		t.Errorf("with a large cache: got %s, want %s", got, want)
+	}
+}
+
 func TestOnlyAStaticProgramIsSentAsItIs(t *testing.T) {
 	const dynamic = "/bin/ls"
-	if isStatic(dynamic) {
+	if target, _ := compiled.TargetOf(dynamic); target.Loader == "" {
 		t.Skip("this system's programs are static")
 	}
 	b, _ := newBinaries("")

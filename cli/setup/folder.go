@@ -164,7 +164,7 @@ func (b *botFolder) readCode(ctx context.Context, o *Options) *pack.Packed {
 			"run this command in the bot's folder, and check the command after --; --build COMMAND builds the bot")
 	}
 	if b.err == nil && !mayMakeProgram {
-		b.err = packed.CheckCommand(o.Command)
+		b.err = cmp.Or(packed.AddProgram(o.Command), packed.CheckCommand(o.Command))
 	}
 	return packed
 }

@@ -234,6 +234,9 @@ func (r *run) noteDataIsIn() error {
 }
 
 func (r *run) deployFirst(ctx context.Context, s step) error {
+	if err := r.rememberFolders(); err != nil {
+		return err
+	}
 	if err := r.awaitHome(ctx, s.via); err != nil {
 		return err
 	}

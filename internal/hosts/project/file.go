@@ -47,6 +47,8 @@ type File struct {
 	ID      string
 	Hosts   []ssh.Host
 	Command []string // the bot's command on the hosts; nothing runs it on this machine
+	// Folders are in each release, even if they are empty, since the bot writes into them.
+	Folders []string
 	// InGo says that the folder is the main package of a bot of the Go framework, which has no command.
 	InGo bool
 }
@@ -56,6 +58,7 @@ type fileFields struct {
 	ID      string   `yaml:"id"`
 	Hosts   []string `yaml:"hosts"`
 	Command []string `yaml:"command"`
+	Folders []string `yaml:"folders"`
 	InGo    bool     `yaml:"go"`
 }
 
@@ -139,6 +142,7 @@ func (f *File) parse(text []byte) error {
 	}
 	f.ID = fields.ID
 	f.Command = fields.Command
+	f.Folders = fields.Folders
 	f.InGo = fields.InGo
 	if f.Hosts, err = ssh.ParseHosts(fields.Hosts); err != nil {
 		return err
@@ -175,6 +179,9 @@ func (f *File) Save() error {
 		text += "go: true\n"
 	} else {
 		text += "command: " + list(f.Command) + "\n"
+	}
+	if len(f.Folders) > 0 {
+		text += "folders: " + list(f.Folders) + "\n"
 	}
 	if err := durable.WriteFile(f.Dir, FileName, []byte(text)); err != nil {
 		return err

@@ -3,6 +3,7 @@
 package pack
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -193,4 +194,22 @@ func TestADatabaseMovesWithItsJournals(t *testing.T) {
 	if again, err := Load(to+"/all", "data"); err != nil || again.Sum() != set.Sum() {
 		t.Errorf("%s, %v", names(again), err)
 	}
+}
+
+func TestFoldersAreAddedWhereNothingIs(t *testing.T) {
+	o := Options{
+		Dir:        folder(t, "bot.js", "src/a.js", "logs/1.log", "tmp", ".gitignore=logs"),
+		Folders:    []string{"logs", "logs/errors/", "src", "src/out", "tmp/a", "data/cache"},
+		Replicated: []string{"data"},
+	}
+	var entries []string
+	for f := range packed(t, o).Set.All() {
+		entries = append(entries, f.Path)
+	}
+	wantText(t, strings.Join(entries, " "), ".gitignore bot.js logs/errors src/a.js src/out tmp")
+	o.Folders = []string{"../logs"}
+	o.MaxBytes = 1 << 20
+	_, err := Release(t.Context(), o)
+	wantText(t, fmt.Sprint(err),
+		`folders in the project file: "../logs" is not a path inside the bot's folder, such as data/bot.db`)
 }

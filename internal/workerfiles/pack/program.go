@@ -1,7 +1,6 @@
 package pack
 
 import (
-	"cmp"
 	"fmt"
 	"os"
 	"path"
@@ -104,10 +103,10 @@ func (r *Packed) checkProgram(command []string) error {
 	return nil
 }
 
-// CheckCommand refuses a command that runs on the user's computer, but wouldn't in the release on Linux. It judges
-// the release as a deploy sends it, and so calls AddProgram first.
+// CheckCommand refuses a command that runs on the user's computer, but wouldn't in the release on Linux. A compiled
+// program has to be in the release by then: see AddProgram.
 func (r *Packed) CheckCommand(command []string) error {
-	if err := cmp.Or(r.AddProgram(command), r.checkProgram(command)); err != nil {
+	if err := r.checkProgram(command); err != nil {
 		return err
 	}
 	for f := range r.Set.All() {

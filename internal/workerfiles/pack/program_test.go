@@ -3,6 +3,7 @@
 package pack
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"strings"
@@ -45,7 +46,9 @@ func TestAProgramThatCannotRunIsRefused(t *testing.T) {
 		"./other": "has no program ./other",
 		"./large": "which has 2 MiB, the release exceeds the limit of 1 MiB",
 	} {
-		if got := fmt.Sprint(packed(t, Options{Dir: dir}).CheckCommand([]string{program})); !strings.Contains(got, want) {
+		r := packed(t, Options{Dir: dir})
+		command := []string{program}
+		if got := fmt.Sprint(cmp.Or(r.AddProgram(command), r.CheckCommand(command))); !strings.Contains(got, want) {
 			t.Errorf("%s: %s", program, got)
 		}
 	}

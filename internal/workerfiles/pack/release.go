@@ -26,6 +26,8 @@ type Options struct {
 	Dir string
 	// Include are paths in Dir that are packed although a .gitignore names them.
 	Include []string
+	// Folders are added as empty folders where the release has nothing, so that the bot can write into them.
+	Folders []string
 	// Replicated are the paths of --files: the bot's data, which the cluster replicates apart from its code.
 	Replicated []string
 	// Absent are those of the Replicated paths in which the cluster has no file yet.
@@ -78,7 +80,29 @@ func Release(ctx context.Context, o Options) (*Packed, error) {
 	if r.Set.Size() == 0 {
 		return r, fmt.Errorf("%s has no code to deploy; check the folder and .gitignore", r.Dir)
 	}
+	if err := r.addEmptyFolders(); err != nil {
+		return r, err
+	}
 	return r, errors.Join(r.Set.Check(), r.Set.CheckLinks(), r.checkPointers())
+}
+
+// addEmptyFolders adds those of Folders in whose place neither the release nor the replicated files have anything.
+func (r *Packed) addEmptyFolders() error {
+	for _, given := range slices.Backward(slices.Sorted(slices.Values(r.Folders))) { // the inner ones first
+		name, err := CleanPath(given)
+		if err != nil {
+			return fmt.Errorf("folders in the project file: %w", err)
+		}
+		isTaken := fileset.Covers(r.Replicated, name)
+		for f := range r.Set.All() {
+			isInTheWay := f.Kind != fileset.Folder && fileset.Within(name, f.Path)
+			isTaken = isTaken || isInTheWay || fileset.Within(f.Path, name)
+		}
+		if !isTaken {
+			r.Set = r.Set.With(fileset.Changes{name: {Path: name, Kind: fileset.Folder}})
+		}
+	}
+	return nil
 }
 
 // leftOut returns the paths of Omitted and Ignored.

@@ -11,6 +11,7 @@ intents = discord.Intents.default()
 intents.message_content = True
 client = discord.Client(intents=intents)
 db = sqlite3.connect("data/bot.db")
+pathlib.Path("logs/started.txt").write_text("yes")  # a move leaves the files of this folder behind
 
 
 @client.event
