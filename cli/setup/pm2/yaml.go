@@ -3,7 +3,6 @@ package pm2
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"strings"
 
 	"github.com/goccy/go-yaml/ast"
@@ -80,25 +79,7 @@ func (c *yamlConverter) mapping(n *ast.MappingNode) (map[string]any, error) {
 		if err != nil {
 			return nil, err
 		}
-		if userinput.Key(pair) == "<<" {
-			pairs = withMerged(pairs, value)
-		} else {
-			pairs[userinput.Key(pair)] = value
-		}
+		pairs[userinput.Key(pair)] = value
 	}
 	return pairs, nil
-}
-
-// withMerged adds the value of a key <<, which is a mapping or a list of mappings. The earlier pairs win.
-func withMerged(pairs map[string]any, merged any) map[string]any {
-	switch merged := merged.(type) {
-	case map[string]any:
-		maps.Copy(merged, pairs)
-		return merged
-	case []any:
-		for _, each := range merged {
-			pairs = withMerged(pairs, each)
-		}
-	}
-	return pairs
 }

@@ -127,8 +127,6 @@ func fit(n ast.Node, t reflect.Type) (ast.Node, error) {
 func pair(n *ast.MappingValueNode, t reflect.Type) (_ *ast.MappingValueNode, err error) {
 	c := *n
 	switch {
-	case n.Key.IsMergeKey():
-		c.Value, err = fit(n.Value, t)
 	case t.Kind() == reflect.Struct:
 		if field, ok := Fields(t)[Key(n)]; ok {
 			c.Value, err = fit(n.Value, field)

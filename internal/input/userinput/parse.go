@@ -20,7 +20,7 @@ const maxNodes = 1 << 20
 
 // Parse parses a single YAML document, and returns nil for an empty document. It parses with a different YAML library
 // than the one that decodes the result, because the decoding library's parser takes time that is quadratic in the
-// number of keys.
+// number of keys. The result has neither aliases nor merge keys (<<), but the values that they stand for.
 func Parse(text []byte) (ast.Node, error) {
 	dec := yaml3.NewDecoder(bytes.NewReader(text))
 	var doc, more yaml3.Node
@@ -136,17 +136,12 @@ func (c converter) convert(n *yaml3.Node) (converted, error) {
 	}
 	switch n.Kind {
 	case yaml3.MappingNode:
-		m := ast.Mapping(token.MappingStart("{", pos), false)
-		for i := 0; i < len(children); i += 2 {
-			key, ok := children[i].(ast.MapKeyNode)
-			if !ok {
-				return got, syntax(n.Content[i].Line, n.Content[i].Column,
-					"a YAML key must be a scalar, not a list or mapping")
-			}
-			at := &token.Position{Line: n.Content[i].Line, Column: n.Content[i].Column}
-			m.Values = append(m.Values, ast.MappingValue(token.New(":", ":", at), key, children[i+1]))
+		own, merged, err := pairsOf(n, children)
+		if err != nil {
+			return got, err
 		}
-		got.node = m
+		got.size += len(merged) // or nested merges could copy the same pairs without a bound
+		got.node = ast.Mapping(token.MappingStart("{", pos), false, withMerged(own, merged)...)
 	case yaml3.SequenceNode:
 		s := ast.Sequence(token.SequenceStart("[", pos), false)
 		s.Values = children
@@ -199,8 +194,6 @@ func plain(n *yaml3.Node, style yaml3.Style, pos *token.Position) ast.Node {
 		return ast.Infinity(tk)
 	case token.NanType:
 		return ast.Nan(tk)
-	case token.MergeKeyType:
-		return ast.MergeKey(tk)
 	}
 	return ast.String(token.String(n.Value, n.Value, pos))
 }

@@ -1,6 +1,7 @@
 package userinput
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -13,7 +14,7 @@ func TestParseRefuses(t *testing.T) {
 		"a:\n  b: 1\n\tc: 2\n": "3: the line begins with a tab", "\ta: 1\n": "1: the line begins with a tab", "a:\n\tb: 1\n": "2: the line begins with a tab",
 		"a:\n  - b\n \t- c\n": "3: the line begins with a tab", "a: [b\n": "", "a: b: c\n": "1: mapping values", "a: 1\n---\nb: 1\n": "a second YAML document",
 		"a:\u00a01\nb: 2\n": "1: the line contains a no-break space", "a: &x [*x]\n": "1: a YAML anchor's value refers to the anchor itself", "a: *x\n": "unknown anchor", "a: {[b]: c}\n": "1: a YAML key must be a scalar",
-		strings.Repeat("[", 100_000): "depth",
+		strings.Repeat("[", 100_000): "depth", "a:\n  <<: 1\n": "2: the key << takes a mapping",
 		"a: &a [x,x,x,x,x,x,x,x]\nb: &b [*a,*a,*a,*a,*a,*a,*a,*a]\nc: &c [*b,*b,*b,*b,*b,*b,*b,*b]\nd: &d [*c,*c,*c,*c,*c,*c,*c,*c]\ne: &e [*d,*d,*d,*d,*d,*d,*d,*d]\n" +
 			"f: &f [*e,*e,*e,*e,*e,*e,*e,*e]\ng: [*f,*f,*f,*f,*f,*f,*f,*f]\n": "aliases expand",
 	} {
@@ -27,6 +28,25 @@ func TestParseRefuses(t *testing.T) {
 		if _, err := Parse([]byte(yml)); err != nil {
 			t.Errorf("%q: %v", yml, err)
 		}
+	}
+}
+
+func TestMergeKeys(t *testing.T) {
+	t.Parallel()
+	root, err := Parse([]byte(`
+base: &base {a: 0123, b: base}
+one: {<<: *base, b: own}
+list: {c: own, <<: [{a: first, c: first}, *base]}
+quoted: {"<<": name, value: <<}
+`))
+	var got map[string]map[string]string
+	if err == nil {
+		err = Decode(root, &got)
+	}
+	const want = "map[base:map[a:0123 b:base] list:map[a:first b:base c:own] one:map[a:0123 b:own] " +
+		"quoted:map[<<:name value:<<]]"
+	if fmt.Sprint(got) != want || err != nil {
+		t.Errorf("got %v, %v, want %s", got, err, want)
 	}
 }
 
