@@ -74,7 +74,13 @@ func (s *fileSource) get(ctx context.Context, c *api.Client, name string) (files
 func (a fileCommands) list() *cobra.Command {
 	c := &cobra.Command{Use: "list", Short: "List the replicated files", Args: exactly()}
 	return queryWithin(a.caller, c, 0, a.fileSourceFlags(c).list, func(list api.FileList) {
-		t := newTable(a.style, "path", "kind", ">size")
+		size := ">size"
+		outdated := ""
+		if list.Unreplicated != "" {
+			size = ">last replicated size"
+			outdated = "OUTDATED, as last replicated: "
+		}
+		t := newTable(a.style, "path", "kind", size)
 		for _, f := range list.Files {
 			t.add(cmp.Or(string(f.RawPath), f.Path), f.Kind, bytesText(uint64(f.SizeBytes)))
 		}
@@ -82,7 +88,7 @@ func (a fileCommands) list() *cobra.Command {
 			a.printf("%s\n", t)
 		}
 		paths := orDash(strings.Join(list.Paths, ", ")) + leftOutText(list.LeftOut)
-		a.printf("%s; paths: %s\n", amountText(list.Count, list.SizeBytes), visible(paths))
+		a.printf("%s%s; paths: %s\n", outdated, amountText(list.Count, list.SizeBytes), visible(paths))
 		a.warnOfNewer(&list)
 	})
 }
