@@ -64,6 +64,17 @@ func (s *site) hasTheOldData() {
 	s.hasData(s.on(s.Servers[0], inOldFolder+"python3 tool.py describe"))
 }
 
+// onlyCopiesAndStarts judges what setup has printed since the old bot's stop, and logs how long the bot was offline.
+func (s *site) onlyCopiesAndStarts(out string, stopped time.Time) {
+	s.t.Helper()
+	if strings.Contains(out, "deploy this") || strings.Contains(out, "join ") {
+		s.t.Error("more than the copy and the start has followed the stop")
+	}
+	sessions := s.discord.Ledger().Sessions()
+	s.t.Logf("after the old bot's stop, Discord had a new session in %v, and setup ended in %v",
+		sessions[len(sessions)-1].Loaded.Sub(stopped), time.Since(stopped))
+}
+
 func TestTheOldBotRunsUntilAllIsInstalled(t *testing.T) {
 	needsPM2(t)
 	s := newSite(t, 3).withGrownBot(1, 30)
@@ -86,13 +97,11 @@ func TestTheOldBotRunsUntilAllIsInstalled(t *testing.T) {
 	stopped := time.Now()
 	s.run(0, "touch ~/stopped")
 	out := s.ends(setup, 0, "users (30 files): ", "logs (2 files): 8 B", "another version of config.json")
-	t.Logf("setup has ended %v after the old bot", time.Since(stopped))
 	_, rest, _ := strings.Cut(out, request)
-	if strings.Contains(rest, "deploy this") || strings.Contains(rest, "join ") {
-		t.Error("more than the copy and the start has followed the stop")
-	}
+	s.onlyCopiesAndStarts(rest, stopped)
 	s.hasTheOldData()
 	s.counts()
+	s.run(0, "echo '# edited' >>bot.py; botnode deploy --now") // this release needs the folder logs too
 
 	s.run(1, "botnode setup --yes --files logs", fromOldFolder+"--files PATH")
 	fetch := "botnode setup --yes " + fromOldFolder + "--files logs --files data"
@@ -153,9 +162,25 @@ func (s *site) hasLackedNothing() {
 		if line := failedSave.FindString(m.Journal()); line != "" {
 			s.t.Errorf("%s: %s", m.Name, line)
 		}
-		usage, _ := m.Shell(s.t.Context(), // it may be off
-			"grep VmHWM /proc/$(systemctl show -P MainPID botnode)/status; df -h --output=avail /opt")
-		s.t.Log(m.Name, strings.Fields(usage))
+		s.hasLeftRoom(m)
+	}
+}
+
+// maxPeakMiB leaves the bot half of a server with 1 GB.
+const maxPeakMiB = 500
+
+// hasLeftRoom asserts that a node's memory has stayed under maxPeakMiB since the last call.
+func (s *site) hasLeftRoom(m *sshlab.Machine) {
+	usage, err := m.Shell(s.t.Context(), `cd /proc/$(systemctl show -P MainPID botnode) && grep VmHWM status &&
+		echo 5 >clear_refs && df -h --output=avail /opt | tail -1`) // 5 resets the peak: proc_pid_clear_refs(5)
+	var peakKiB int
+	var free string
+	if err == nil {
+		_, err = fmt.Sscanf(strings.Join(strings.Fields(usage), " "), "VmHWM: %d kB %s", &peakKiB, &free)
+	}
+	s.t.Logf("%s: the node's peak is %d MiB, and the disk has %s left", m.Name, peakKiB>>10, free)
+	if err != nil || peakKiB >= maxPeakMiB<<10 {
+		s.t.Errorf("%s: the node has taken %d MiB, %v; want less than %d", m.Name, peakKiB>>10, err, maxPeakMiB)
 	}
 }
 
@@ -165,8 +190,7 @@ func (s *site) movesFromPM2() {
 	s.answers()
 	s.follow(out, "a")
 	stopped := time.Now()
-	s.run(0, line)
-	s.t.Logf("setup has ended %v after the old bot", time.Since(stopped))
+	s.onlyCopiesAndStarts(s.run(0, line), stopped)
 	s.hasTheOldData()
 }
 

@@ -33,25 +33,35 @@ var (
 
 func TestGrownBot(t *testing.T) {
 	skipMeasurementIfShort(t)
-	discordPy.command(t)
 	t.Run("tenth", func(t *testing.T) { grownBot(t, *grownMiB/10, *grownUsers/10) })
 	t.Run("whole", func(t *testing.T) { grownBot(t, *grownMiB, *grownUsers) })
 }
 
-func grownBot(t *testing.T, mib, users int) {
+func newGrownProject(t *testing.T) *project {
+	discordPy.command(t)
 	p := newProject(t, "--files", "data", "--intents", "guilds,guild_members,guild_messages,message_content")
 	p.include("grown.py")
 	p.deploy("one")
 	p.serving()
+	return p
+}
+
+func grownBot(t *testing.T, mib, users int) {
+	p := newGrownProject(t)
 	p.measurePeak(t, "the data is written", func() {
 		p.grown("fill", *grownJournal, fmt.Sprint(mib), fmt.Sprint(users))
 	})
 	p.measurePeak(t, "DELETE and VACUUM", func() { p.grown("vacuum", "0") })
-	want := p.grown("count")
+	before := p.grown("count")
 	p.measurePeak(t, "a migration with both", func() {
 		p.deploy("two", "--migrate", discordPy.runtime+" grown.py vacuum 1")
 	})
 	p.measurePeak(t, "files restore", func() { p.restores("saved-1") })
+	if got := p.grown("count"); got != before {
+		t.Errorf("the restore has given %q, want %q", got, before)
+	}
+	p.measurePeak(t, "a VACUUM beside the saved files", func() { p.grown("vacuum", "2") })
+	want := p.grown("count")
 	p.measurePeak(t, "backup save", func() { p.OK(p.host(), "backup", "save", filepath.Join(t.TempDir(), "backup")) })
 	p.measureRestarts(t)
 	p.measurePeak(t, "a lost machine is replaced", func() {
@@ -132,6 +142,36 @@ func (p *project) measureRestarts(t *testing.T) {
 	goal.AtMost(t, "the same: until the next answer", maxRestartSilence, silence, nil)
 }
 
+// TestVacuumOfOverHalfTheLimit leaves a database and a WAL that together are too large to be replicated.
+func TestVacuumOfOverHalfTheLimit(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long form: it writes gigabytes")
+	}
+	p := newGrownProject(t)
+	p.grown("fill", "wal", "298", "1") // the VACUUM leaves nine tenths: 268 MiB
+	p.grown("vacuum", "0")
+	p.answers("!read data/users/0.json", `{"id":0}`)
+	host := p.host()
+	var size int64
+	for _, name := range []string{"bot.db", "bot.db-wal"} {
+		info, err := os.Stat(p.path(host + "/data/" + name))
+		p.Must(err)
+		size += info.Size()
+	}
+	if size <= fileset.MaxBytes {
+		t.Fatalf("the database and its WAL have only %d MiB", size>>20)
+	}
+	p.kill(host)
+	p.serves("one")
+	const want = "ok 274637 1" // 298 × 1024 rows, without each tenth
+	if got := strings.TrimSpace(p.grown("count")); got != want {
+		t.Errorf("the verdict, the rows and the files are %q, want %q", got, want)
+	}
+	if n := p.Logged("files_unreplicated"); n > 0 {
+		t.Errorf("replication has stopped %d times", n)
+	}
+}
+
 func TestLogPastTheLimitIsLeftOut(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -148,6 +188,8 @@ func TestLogPastTheLimitIsLeftOut(t *testing.T) {
 	wait.For(t, "the status names the path", func() error { return p.says(`"data/bot.log" has 512 MiB`, "status") })
 	p.Must(p.says("botnode files remove PATH", "status"))
 	p.Must(p.says("OUTDATED", backup("stale")...))
+	p.Must(p.says("OUTDATED, as last replicated", "files", "list"))
+	p.Must(p.says(`"data/bot.log" has 512 MiB`, "files", "list"))
 
 	p.OK(host, "files", "remove", "data/bot.log", "--yes")
 	if p.says("OUTDATED", backup("fresh")...) == nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -209,7 +208,7 @@ func (f *folder) write(file *fileset.File, replaces fs.FileInfo) error {
 		return err
 	}
 	_ = out.Chmod(modeOf(file, replaces)) // not every file system has modes
-	_, err = io.Copy(out, file.Reader())
+	_, err = file.WriteTo(out)
 	return errors.Join(err, out.Close())
 }
 

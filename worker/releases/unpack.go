@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
 	"io/fs"
 	"os"
 	"path"
@@ -58,6 +57,6 @@ func unpackFile(root *os.Root, f *fileset.File, mode fs.FileMode) error {
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(out, f.Reader())
+	_, err = f.WriteTo(out)
 	return errors.Join(err, out.Close())
 }

@@ -10,6 +10,8 @@ const (
 	// patchSize is the size at which a patch is ended and the next one begun. Each patch is one entry of the Raft log,
 	// so other entries can pass between two patches.
 	patchSize = 224 << 10
+	// maxPatch is the size that no patch exceeds.
+	maxPatch = 256 << 10
 	// runBlocks bounds how many consecutive changed blocks are searched for moved bytes at once.
 	runBlocks = 256
 )
@@ -49,6 +51,7 @@ func Diff(base, next Set) iter.Seq2[[]byte, bool] {
 
 // differ writes the operations of patches, and yields each patch when it is full.
 type differ struct {
+	matcher
 	yield    func([]byte, bool) bool
 	stopped  bool   // yield has returned false
 	patch    []byte // the patch that is being written
@@ -110,6 +113,9 @@ func (d *differ) literal(b []byte) {
 	for piece := range slices.Chunk(b, BlockSize) {
 		d.endCopy()
 		d.operation(opLiteral, int64(len(piece)))
+		if len(d.patch) >= BlockSize { // growing step by step would leave four times a full patch as garbage
+			d.patch = slices.Grow(d.patch, maxPatch-len(d.patch))
+		}
 		d.patch = append(d.patch, piece...)
 	}
 }
@@ -148,8 +154,10 @@ func (d *differ) changed(old, now Contents, from, to int64) {
 	// So the old range that is searched is widened by the change in size.
 	shrunk := min(max(old.size-now.size, 0), runBlocks*BlockSize)
 	begin := from - min(max(now.size-old.size, 0), runBlocks*BlockSize, from)
-	rest := now.slice(from, to)
-	for m := range matches(old.slice(begin, to+shrunk), rest, int(from-begin+old.size-now.size)) {
+	d.old = old.slice(d.old, begin, to+shrunk)
+	d.now = now.slice(d.now, from, to)
+	rest := d.now
+	for m := range d.matches(int(from - begin + old.size - now.size)) {
 		d.literal(rest[:m.skipped])
 		d.copy(begin+int64(m.from), begin+int64(m.from+m.length))
 		rest = rest[m.skipped+m.length:]

@@ -4,6 +4,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 	"sync"
 	"unique"
@@ -99,11 +100,22 @@ func (c Contents) ReadAt(p []byte, at int64) (n int, err error) {
 func (c Contents) Reader() *io.SectionReader { return io.NewSectionReader(c, 0, c.size) }
 
 // Bytes returns a copy of the bytes.
-func (c Contents) Bytes() []byte { return c.slice(0, c.size) }
+func (c Contents) Bytes() []byte { return c.slice([]byte{}, 0, c.size) }
 
-// slice returns a copy of a range of the bytes. The range may reach past the end.
-func (c Contents) slice(from, to int64) []byte {
-	b := make([]byte, max(min(to, c.size)-from, 0))
+// WriteTo implements io.WriterTo. It needs no buffer, which io.Copy would allocate for each of many small files.
+func (c Contents) WriteTo(w io.Writer) (written int64, err error) {
+	for i := 0; i < c.blocks() && err == nil; i++ {
+		var n int
+		n, err = io.WriteString(w, c.block(i).data.Value())
+		written += int64(n)
+	}
+	return written, err
+}
+
+// slice returns a copy of a range of the bytes, in buf if that has the room. The range may reach past the end.
+func (c Contents) slice(buf []byte, from, to int64) []byte {
+	size := int(max(min(to, c.size)-from, 0))
+	b := slices.Grow(buf[:0], size)[:size]
 	_, _ = c.ReadAt(b, from) // b is no longer than what is there, so the read can't fail
 	return b
 }

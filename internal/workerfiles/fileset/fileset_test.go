@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math/rand/v2"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -110,6 +111,23 @@ func TestVersionsShareTheirMemory(t *testing.T) {
 				t.Errorf("block %d", i)
 			}
 		}
+	}
+}
+
+// TestDiffLeavesLittleGarbage bounds what the collector has to keep up with, during a VACUUM and during each snapshot.
+func TestDiffLeavesLittleGarbage(t *testing.T) {
+	const size = 64 << 20
+	base := setOf(map[string][]byte{"a": noise(1, size)})
+	next := setOf(map[string][]byte{"a": noise(2, size)})
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	sent := 0
+	for patch := range Diff(base, next) {
+		sent += len(patch)
+	}
+	runtime.ReadMemStats(&after)
+	if allocated := after.TotalAlloc - before.TotalAlloc; sent < size || allocated > 2*size {
+		t.Errorf("patches of %d MiB have taken %d MiB", sent>>20, allocated>>20)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"iter"
 	"math/bits"
+	"slices"
 )
 
 // window is the length of the shortest match, in bytes. The old bytes are indexed at every window-th position.
@@ -17,15 +18,24 @@ type match struct {
 	length  int
 }
 
+// matcher has the memory for finding matches. A large file is searched in many ranges, and new memory for each would be
+// several times the file's size.
+type matcher struct {
+	old, now []byte
+	index    []int32
+}
+
 // matches finds the ranges of old that now has too, so that a patch can copy them. It yields them in the order of now,
 // and its time is linear in the two lengths.
 //
 // For each position in now it tries three positions in old: the one at the distance of the previous match, the one at
 // the distance likely, and the one that a hash index gives. The index comes last, since among many similar records it
 // finds only short matches.
-func matches(old, now []byte, likely int) iter.Seq[match] {
+func (x *matcher) matches(likely int) iter.Seq[match] {
 	return func(yield func(match) bool) {
-		index := make([]int32, 1<<bits.Len(uint(2*len(old)/window)))
+		old := x.old
+		now := x.now
+		index := x.emptyIndex()
 		for i := len(old)/window*window - window; i >= 0; i -= window {
 			index[slot(old[i:], len(index))] = int32(i)
 		}
@@ -63,6 +73,13 @@ func matches(old, now []byte, likely int) iter.Seq[match] {
 			done = at
 		}
 	}
+}
+
+func (x *matcher) emptyIndex() []int32 {
+	slots := 1 << bits.Len(uint(2*len(x.old)/window))
+	x.index = slices.Grow(x.index[:0], slots)[:slots]
+	clear(x.index)
+	return x.index
 }
 
 // slot hashes the first window bytes of b to a position in the index. slots is a power of two.

@@ -52,7 +52,7 @@ func Print(to io.Writer, set fileset.Set, name string) error {
 		return errs.WithHint(fmt.Errorf("%w: %s is not a single file", errs.ErrRefused, name),
 			"a folder, a link, or a database with its journal needs a name for --out")
 	}
-	_, err := io.Copy(to, f.Reader())
+	_, err := f.WriteTo(to)
 	return err
 }
 
@@ -107,6 +107,6 @@ func write(root *os.Root, f *fileset.File) error {
 	if err != nil {
 		return err
 	}
-	_, err = io.Copy(out, f.Reader())
+	_, err = f.WriteTo(out)
 	return errors.Join(err, out.Sync(), out.Close())
 }
