@@ -31,6 +31,12 @@ const markerPrefix = ".thinned-"
 // nodeReserve is for the growth of the log, and for the install of a release.
 const nodeReserve = 1 << 30
 
+// harmlessFraction is the part of the disk that backups may always take, since removing so little wouldn't help.
+const harmlessFraction = 100
+
+// restoreTime is how long nothing is removed after a restore has begun, since that may have to be repeated or undone.
+const restoreTime = time.Hour
+
 // checkRoomEvery is how often the free space is compared with the reserve.
 const checkRoomEvery = 5 * time.Second
 
@@ -38,6 +44,11 @@ const checkRoomEvery = 5 * time.Second
 // files. The next snapshot and the next backup each need about as much as the last backup.
 func reserve(space disk.Space, filesSize, backupSize uint64) uint64 {
 	return min(nodeReserve, space.Total/4) + min(2*filesSize, space.Total/4) + 2*backupSize
+}
+
+// leastFree returns the free space below which no backup is saved.
+func leastFree(space disk.Space, filesSize uint64) uint64 {
+	return min(diskReserve+2*filesSize, space.Total/5)
 }
 
 // replicatedSize returns the size of the replicated files of all bots.
@@ -54,7 +65,7 @@ func (k *Keeper) replicatedSize() (size uint64) {
 // part of the reserve, since an old backup can go only when the new one is complete.
 func (a *saver) leavingRoom(to io.Writer) io.Writer {
 	space, _ := a.spaceOf(a.o.Dir) // if it is unknown, the writer checks nothing
-	least := min(diskReserve+2*a.filesSize(), space.Total/5)
+	least := leastFree(space, a.filesSize())
 	return &spaceChecker{to: to, check: func() error {
 		if space, known := a.spaceOf(a.o.Dir); known && space.Free < least {
 			return fmt.Errorf("no room for another backup in %s: %d MiB have to stay free for the bot and the node; "+
@@ -64,27 +75,31 @@ func (a *saver) leavingRoom(to io.Writer) io.Writer {
 	}}
 }
 
-// thin removes backups until the disk has its reserve, or until only the newest good one is left. It reports whether
-// the disk has lacked room.
-func (a *saver) thin() (lacked bool, err error) {
+// thin removes backups until the disk has room, or until only the newest good one is left. It reports whether it has
+// found any to remove.
+func (a *saver) thin() (found bool, err error) {
 	files, _ := a.files() // a folder that can't be read is reported when a backup is due
-	if len(files) == 0 || a.o.Keep <= 0 || a.lackingBytes(files[0]) <= 0 {
+	if len(files) == 0 || a.o.Keep <= 0 || a.shortageOf(files).ofReserve <= 0 {
 		return false, nil
 	}
 	if err := a.removePartial(); err != nil {
 		return true, err
 	}
 	// The space is read only once, because some file systems free it late.
-	lacking := a.lackingBytes(files[0])
-	if len(files) == 1 {
-		return true, nil
+	short := a.shortageOf(files)
+	ranks := a.ranksOf(files)
+	isOfRestore := func(f backupfile.File) bool { return ranks[f.Name] == undoesRestore }
+	mayBeRestoring := func(f backupfile.File) bool { return isOfRestore(f) && time.Since(f.At).Abs() < restoreTime }
+	if slices.ContainsFunc(files, mayBeRestoring) || len(short.victims(files, ranks)) == 0 {
+		return false, nil
 	}
-	good := max(slices.IndexFunc(files, a.isIntact), 0)
-	for _, f := range a.thinningOrder(files[good:]) {
-		if lacking <= 0 {
-			break
-		}
-		lacking -= a.sizeOf(f.Name)
+	// What a restore has replaced is probably what the operator wanted to be rid of, so it doesn't count as good.
+	good := slices.IndexFunc(files, func(f backupfile.File) bool { return !isOfRestore(f) && a.isIntact(f) })
+	if good < 0 {
+		return true, errors.New("the disk is low, but no backup is removed, since none is known to be good; " +
+			"check them with `botnode backup inspect`, and remove some by hand")
+	}
+	for _, f := range short.victims(files[good:], ranks) {
 		if err := a.remove(f.Name); err != nil {
 			return true, err
 		}
@@ -94,14 +109,50 @@ func (a *saver) thin() (lacked bool, err error) {
 	return true, err
 }
 
-// lackingBytes returns by how much the free space is below the reserve.
-func (a *saver) lackingBytes(newest backupfile.File) int64 {
+// shortage says how many bytes of backups are to be removed.
+type shortage struct {
+	// ofReserve is what the reserve lacks. Only ordinary backups are removed for that.
+	ofReserve int64
+	// ofMinimum is what is lacking for the next backup and the next snapshot. Any backup is removed for that.
+	ofMinimum int64
+	// sizes are from the same moment, since a node that shares the folder may be removing the same files.
+	sizes map[string]int64
+}
+
+// shortageOf compares the free space with what is needed. files are the folder's backups, the newest first.
+func (a *saver) shortageOf(files []backupfile.File) shortage {
 	space, known := a.spaceOf(a.o.Dir)
-	wanted := reserve(space, a.filesSize(), uint64(a.sizeOf(newest.Name)))
-	if !known || space.IsReadOnly || space.Free >= wanted {
-		return 0
+	if !known || space.IsReadOnly {
+		return shortage{}
 	}
-	return int64(wanted - space.Free)
+	s := shortage{sizes: map[string]int64{}}
+	worthRemoving := -int64(space.Total / harmlessFraction)
+	for _, f := range files {
+		s.sizes[f.Name] = a.sizeOf(f.Name)
+		worthRemoving += s.sizes[f.Name]
+	}
+	lacking := func(wanted uint64) int64 { return min(int64(wanted)-int64(space.Free), worthRemoving) }
+	newest := uint64(s.sizes[files[0].Name])
+	s.ofReserve = lacking(reserve(space, a.filesSize(), newest))
+	s.ofMinimum = lacking(leastFree(space, a.filesSize()) + 2*newest)
+	return s
+}
+
+// victims returns the files whose removal ends the shortage. The first of files isn't among them.
+func (s shortage) victims(files []backupfile.File, ranks map[string]rank) (victims []backupfile.File) {
+	var freed int64
+	for _, f := range thinningOrder(files, ranks) {
+		lacking := s.ofMinimum
+		if ranks[f.Name] == ordinary {
+			lacking = s.ofReserve
+		}
+		if freed >= lacking {
+			break
+		}
+		freed += s.sizes[f.Name]
+		victims = append(victims, f)
+	}
+	return victims
 }
 
 // isIntact reports whether all of a backup's checksums are right.
@@ -115,28 +166,41 @@ func (a *saver) isIntact(f backupfile.File) bool {
 	return err == nil && r.Verify() == nil
 }
 
-// thinningOrder returns all files but the first, which is the newest, in the order in which they are given up. The last
-// of each day goes after the others, and what undoes a restore goes last. Among equals, that file goes first which
-// leaves the smallest gap for its age. So the rest are close together in the recent past, and still reach far back.
-func (a *saver) thinningOrder(files []backupfile.File) (order []backupfile.File) {
-	const ordinary, lastOfDay, undoesRestore = 0, 1, 2
+// rank says how late a backup is given up.
+type rank int
+
+const (
+	ordinary rank = iota
+	lastOfDay
+	undoesRestore
+)
+
+// ranksOf returns the ranks of files, by their names.
+func (a *saver) ranksOf(files []backupfile.File) map[string]rank {
 	described, _ := ListDir(a.o.Dir, a.manager.o.ClusterID(), "") // without headers, only the order is worse
 	notDaily := backupfile.Retention{Keep: 1, Daily: a.o.Daily}.Surplus(files)
-	rank := make(map[string]int)
+	ranks := make(map[string]rank)
 	for _, f := range files {
 		switch b := Find(described, f.Name); {
 		case b != nil && b.Occasion == api.OccasionBeforeRestore:
-			rank[f.Name] = undoesRestore
+			ranks[f.Name] = undoesRestore
 		case slices.Contains(notDaily, f):
-			rank[f.Name] = ordinary
+			ranks[f.Name] = ordinary
 		default:
-			rank[f.Name] = lastOfDay
+			ranks[f.Name] = lastOfDay
 		}
 	}
+	return ranks
+}
+
+// thinningOrder returns all files but the first, which is the newest, in the order in which they are given up. Among
+// those of one rank, that file goes first which leaves the smallest gap for its age. So the rest are close together in
+// the recent past, and still reach far back.
+func thinningOrder(files []backupfile.File, ranks map[string]rank) (order []backupfile.File) {
 	for rest := slices.Clone(files); len(rest) > 1; {
 		next := 1
 		for i := 2; i < len(rest); i++ {
-			byRank := cmp.Compare(rank[rest[i].Name], rank[rest[next].Name])
+			byRank := cmp.Compare(ranks[rest[i].Name], ranks[rest[next].Name])
 			if cmp.Or(byRank, cmp.Compare(gapWithout(rest, i), gapWithout(rest, next))) < 0 {
 				next = i
 			}
@@ -172,10 +236,10 @@ func Thinned(dir, cluster string) (names []string) {
 // keepRoom thins the backups out if that is needed, and counts them for the status. Followers do so too, since the bot
 // may run or grow on a node that has led before.
 func (a *saver) keepRoom() {
-	lacked, err := a.thin()
+	hasThinned, err := a.thin()
 	a.warnIfNotPruned(err)
 	a.checkRoomAt = time.Now().Add(min(checkRoomEvery, a.o.Every))
-	if lacked { // the space of the removed files may not show yet
+	if hasThinned { // the space of the removed files may not show yet
 		a.checkRoomAt = time.Now().Add(min(retry, a.o.Every))
 	}
 	files, _ := a.files() // as in thin

@@ -28,6 +28,8 @@ type smallDisk struct {
 	*saver
 	t     *testing.T
 	other uint64
+	total uint64
+	start time.Time
 	hours int
 }
 
@@ -37,11 +39,11 @@ type otherNodes struct{ Node }
 func (otherNodes) BackupNames(context.Context) []string { return nil }
 
 func newSmallDisk(t *testing.T) *smallDisk {
-	d := &smallDisk{t: t, other: 800 << 10}
+	d := &smallDisk{t: t, other: 800 << 10, total: diskSize, start: time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC)}
 	d.saver = &saver{
 		manager:   &Keeper{o: Options{ClusterID: func() string { return "c" }, Node: otherNodes{}, Log: zap.NewNop()}},
 		o:         Schedule{Dir: t.TempDir(), Every: time.Hour, Keep: 48, Daily: true},
-		spaceOf:   func(string) (disk.Space, bool) { return disk.Space{Free: d.free(), Total: diskSize}, true },
+		spaceOf:   func(string) (disk.Space, bool) { return disk.Space{Free: d.free(), Total: d.total}, true },
 		filesSize: func() uint64 { return dataSize },
 	}
 	return d
@@ -65,13 +67,13 @@ func (d *smallDisk) ages() (ages []int) {
 }
 
 func (d *smallDisk) free() uint64 {
-	return diskSize - min(diskSize, d.other+uint64(len(d.ages()))*dataSize)
+	return d.total - min(d.total, d.other+uint64(len(d.ages()))*dataSize)
 }
 
 // saveNext saves the next hour's backup, and returns its path.
 func (d *smallDisk) saveNext(occasion string) string {
 	d.hours++
-	at := time.Date(2020, 1, 1, d.hours, 0, 0, 0, time.UTC)
+	at := d.start.Add(time.Duration(d.hours) * time.Hour)
 	h := backupfile.Header{Cluster: "c", Index: uint64(d.hours), Created: at, Occasion: occasion}
 	f, err := os.Create(filepath.Join(d.o.Dir, h.FileName()))
 	d.must(err)
@@ -129,4 +131,55 @@ func TestKeepingAllBackupsEndsBeforeTheDiskIsFull(t *testing.T) {
 	if _, err := d.leavingRoom(io.Discard).Write([]byte{0}); err == nil || len(d.ages()) != 15 {
 		t.Errorf("%v; the ages are %v", err, d.ages())
 	}
+}
+
+// withBackups returns a disk with the backups of some hours.
+func withBackups(t *testing.T, hours int) *smallDisk {
+	d := newSmallDisk(t)
+	for range hours {
+		d.saveNext(api.OccasionScheduled)
+	}
+	return d
+}
+
+// keeps asserts the backups' ages after other files have taken some of the disk.
+func (d *smallDisk) keeps(other uint64, ages ...int) {
+	d.t.Helper()
+	d.other = other
+	if d.keepRoom(); !slices.Equal(d.ages(), ages) {
+		d.t.Errorf("beside %d KiB, the ages are %v, want %v", other>>10, d.ages(), ages)
+	}
+}
+
+func TestDailyBackupsOutlastTheReserve(t *testing.T) {
+	d := withBackups(t, 3*24+12)
+	d.keeps(1750<<10, 0, 13, 37, 61)
+	d.keeps(1950<<10, 0, 61)
+}
+
+func TestBackupsThatTakeLittleOfAFullDiskStay(t *testing.T) {
+	d := withBackups(t, 5)
+	d.total = 100 * diskSize
+	d.keeps(d.total, 0, 1, 2, 3, 4)
+}
+
+func TestARestoreFindsItsBackup(t *testing.T) {
+	d := newSmallDisk(t)
+	d.start = time.Now().UTC().Add(-3 * time.Hour)
+	d.saveNext(api.OccasionScheduled)
+	d.saveNext(api.OccasionScheduled)
+	d.saveNext(api.OccasionBeforeRestore)
+	d.keeps(diskSize, 0, 1, 2)
+
+	d = withBackups(t, 2) // long ago
+	d.saveNext(api.OccasionBeforeRestore)
+	d.keeps(diskSize, 0, 1)
+}
+
+func TestNothingIsRemovedWithoutAGoodBackup(t *testing.T) {
+	d := newSmallDisk(t)
+	for range 3 {
+		d.must(os.Truncate(d.saveNext(api.OccasionScheduled), dataSize))
+	}
+	d.keeps(diskSize, 0, 1, 2)
 }
