@@ -127,7 +127,9 @@ func (c *claim) retry(ctx context.Context, try func() error) error {
 			return err
 		}
 		files, _ := c.applied()
-		if files.Claim != c.id {
+		// The state would take a cut for one that has the paths which are no longer left out.
+		hasOtherPaths := !slices.Equal(files.LeftOut.InForce, c.o.leftOut)
+		if files.Claim != c.id || hasOtherPaths {
 			break
 		}
 		c.files = files

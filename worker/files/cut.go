@@ -167,7 +167,7 @@ func (c *cut) round() (calm bool, err error) {
 			if v.leased || !changedMeanwhile.has(v.Path) {
 				changes[v.Path] = v.File
 				c.taken[v.Path] = true
-				c.o.known.add(v, found[v.Path], c.began)
+				c.o.known.add(v, c.began)
 			}
 		case keep: // c.set keeps the version that it has
 		}

@@ -52,6 +52,8 @@ func (f *folder) shorten(found listing) shortForms {
 		suffix := path[len(database):]
 		r, databaseInfo := readRecovery(f.location(database), suffix, info.Size())
 		switch {
+		case r == nil && hasIdleJournal(f.location(path)): // with journal_mode=PERSIST it keeps its size for good
+			delete(found, path)
 		case r == nil:
 			found.refresh(path, f.location(path)) // a journal that has just ended must not count toward the limit
 		case r.used > max(f.o.largeJournal, r.size/mergedFraction):
@@ -63,6 +65,17 @@ func (f *folder) shorten(found listing) shortForms {
 		}
 	}
 	return forms
+}
+
+// hasIdleJournal is isIdleJournal for a file that hasn't been read.
+func hasIdleJournal(at string) bool {
+	file, err := os.OpenFile(at, readFlags, 0)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	header, err := fileset.Read(io.LimitReader(file, journalHeader), fileset.Contents{})
+	return err == nil && isIdleJournal(&fileset.File{Contents: header}, at)
 }
 
 // refresh looks again at one of the files that were found.

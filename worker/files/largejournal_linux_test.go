@@ -143,6 +143,19 @@ func TestWALBeyondTheLimitStopsNothing(t *testing.T) {
 	n.commits(texts{"data/bot.db": n.disk("data")["bot.db"]})
 }
 
+func TestAFinishedJournalBeyondTheLimitStopsNothing(t *testing.T) {
+	n, r := withLowThreshold(t)
+	p := n.python(r, largeDatabase+`step("pragma journal_mode=persist; vacuum")`)
+	p.lines.Scan()
+	p.kill()
+	want := texts{"data/bot.db": n.disk("data")["bot.db"]}
+	check(t, os.Truncate(n.at("data/bot.db-journal"), 2*fileset.MaxBytes))
+	n.commits(want)
+	if why := n.files().Unreplicated; why != "" {
+		t.Fatal(why)
+	}
+}
+
 func TestMergedJournalGoesWithItsOutdatedDatabase(t *testing.T) {
 	joe, r := withLargeWAL(t)
 	r.Close(t.Context(), true)

@@ -64,3 +64,35 @@ func TestLeavingOutTheNamedPathResumesReplication(t *testing.T) {
 		t.Errorf("replication hasn't resumed (%s), or the cache is gone", why)
 	}
 }
+
+func TestALeftOutFolderReplacesNoLinkOrFile(t *testing.T) {
+	for _, script := range []string{"printf mine > big; ln -s ../big data/cache", "printf mine > data/cache"} {
+		joe, r := running(t, texts{"data/a": "1"})
+		joe.leaveOut("data/cache")
+		r.Close(t.Context(), false)
+		joe.sh(script)
+		mike := joe.node("mike", "data")
+		r = mike.start("")
+		mike.sh("mkdir data/cache; printf 2 > data/a")
+		r.Close(t.Context(), false)
+		joe.start("")
+		joe.sh("grep -x mine data/cache && grep -x 2 data/a")
+	}
+}
+
+func TestALateCutLacksAPathThatWasTakenBack(t *testing.T) {
+	n, r := running(t, texts{"data/a": "1", "data/log": "only here"})
+	n.leaveOut("data/log")
+	r.Close(t.Context(), false)
+	r = n.start("")
+	n.sh("truncate -s 600M data/large")
+	check(t, n.Commit(t.Context()))
+	n.leaveOut()
+	n.sh("rm data/large")
+	r.Close(t.Context(), false)
+	if f := n.files(); f.Set.Get("data/log") == nil && len(f.LeftOut.OfSet) == 0 {
+		t.Error("the cluster lacks data/log, and doesn't know that")
+	}
+	n.start("")
+	n.commits(texts{"data/a": "1", "data/log": "only here"})
+}

@@ -23,6 +23,9 @@ type listing map[string]fs.FileInfo
 // version is a file as it was read.
 type version struct {
 	*fileset.File
+	// stamp is that of the file that was read. The file that was listed may be another, if a folder has been replaced.
+	stamp stamp
+
 	open    bool // a process had the file open for writing
 	leased  bool // the file was read under a lease, which makes writers wait, so the read mixed no two versions
 	emptied bool // the file is empty, although it has been written since it was last closed
@@ -169,7 +172,11 @@ func (c *cut) read(path string, until time.Time) (v version, err error) {
 		v.open = c.watcher.isUnclosed(path)
 		c.leaseless = true
 	}
-	v.File, err = c.reread(file, path)
+	info, err := file.Stat()
+	if err == nil {
+		v.stamp = stampOf(info)
+		v.File, err = c.reread(file, path)
+	}
 	if err != nil {
 		return v, fmt.Errorf("%q: %w", path, err)
 	}

@@ -43,14 +43,14 @@ type knownFile struct {
 	kind  fileset.Kind
 }
 
-// add records a version of a file. info is from after the time began, and from before the read.
+// add records a version of a file that was opened after the time began.
 //
 // Only a lease shows that nobody could write through mmap, which may leave the stamp as it is. SQLite's files are never
 // recorded, since what is replicated of each depends on the others.
-func (k knownFiles) add(v version, info fs.FileInfo, began time.Time) {
+func (k knownFiles) add(v version, began time.Time) {
 	isOfSQLite := isSQLite(v.Contents) || databaseOf(v.Path) != v.Path
-	if s := stampOf(info); v.leased && !isOfSQLite && s.showsChangesAfter(began) {
-		k[v.Path] = knownFile{s, v.Sum(), v.Kind}
+	if v.leased && !isOfSQLite && v.stamp.showsChangesAfter(began) {
+		k[v.Path] = knownFile{v.stamp, v.Sum(), v.Kind}
 	}
 }
 

@@ -43,6 +43,23 @@ func TestRestartReadsOnlyWhatHasChanged(t *testing.T) {
 	}
 }
 
+func TestAFolderThatIsSwappedDuringACutMisleadsNoLaterCut(t *testing.T) {
+	n, r := running(t, texts{"data/a": "1"})
+	n.write(texts{"old/f": "OLD", "new/f": "NEW"})
+	listed, err := os.Stat(n.at("old/f"))
+	check(t, err)
+	r.Close(t.Context(), false)
+	n.sh("mv new data/d")
+	c := r.(*run).folder.newCut(n.files().Set)
+	versions, err := c.readAll(listing{"data/d/f": listed}, nil)
+	check(t, err)
+	known := knownFiles{}
+	known.add(versions[0], time.Now().Add(time.Hour))
+	if len(known) != 1 || known.isOnDisk(versions[0].File, listed) {
+		t.Errorf("the listed file counts as having the other's contents: %v", known)
+	}
+}
+
 func TestStampsOfRecentChangesProveNothing(t *testing.T) {
 	now := time.Unix(100, 500e6)
 	for age, want := range map[time.Duration]bool{

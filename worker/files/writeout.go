@@ -98,6 +98,10 @@ func (f *folder) wantedIn(roots []*root) (want fileset.Set, err error) {
 		if file.Path == r.path && file.Kind == fileset.Link { // the replication would follow that link
 			return want, fmt.Errorf("the cluster has a link as %q; replace it with `botnode files put`", r.path)
 		}
+		// A folder that is left out doesn't replace what this machine has there, such as a link to a larger disk.
+		if slices.Contains(f.o.leftOut, file.Path) && isOtherThanFolder(f.location(file.Path)) {
+			continue
+		}
 		all[file.Path] = file
 		for dir := filepath.Dir(file.Path); all[dir] == nil && fileset.Within(dir, r.path); dir = filepath.Dir(dir) {
 			all[dir] = &fileset.File{Path: dir, Kind: fileset.Folder}
@@ -106,6 +110,8 @@ func (f *folder) wantedIn(roots []*root) (want fileset.Set, err error) {
 	want = want.With(all)
 	return want, want.Check()
 }
+
+func isOtherThanFolder(at string) bool { return exists(at) && !hasType(at, fs.ModeDir) }
 
 // listRoots returns what is found on the disk in some roots.
 func (f *folder) listRoots(roots []*root) (found listing, err error) {
