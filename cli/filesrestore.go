@@ -142,7 +142,21 @@ func (r *filesRestore) plan(ctx context.Context, args []string, keyFile string) 
 		return errs.WithHint(err, "`botnode files list --backup "+name+"` shows its files")
 	}
 	r.compare()
-	return r.checkReplicated()
+	return cmp.Or(r.checkReplicated(), r.checkLeftOutThen())
+}
+
+// checkLeftOutThen refuses to remove a file that the earlier version lacks only because it was left out.
+func (r *filesRestore) checkLeftOutThen() error {
+	for _, path := range r.from.list.LeftOut {
+		isRemoved := func(c fileChange) bool { return c.Restored == nil && fileset.Covers([]string{path}, c.Path) }
+		if slices.ContainsFunc(r.changes, isRemoved) {
+			err := fmt.Errorf("%w: %s was left out of %s, so the restore would remove it",
+				errs.ErrRefused, path, r.from.name)
+			return errs.WithHint(err, "name a PATH beside it; or run `botnode files remove "+path+
+				"`, which keeps it on the bot's machine, and add it again after the restore")
+		}
+	}
+	return nil
 }
 
 // checkReplicated refuses to replace files of which only a node's disk has the present version.

@@ -106,6 +106,22 @@ func TestFilesRestoreAndItsUndo(t *testing.T) {
 	})
 }
 
+func TestFilesRestoreKeepsWhatWasLeftOut(t *testing.T) {
+	onDeployBed(t, func(b *deployBed) {
+		b.during(b.serves(1, 0), "deploy "+b.dir, 0)
+		b.as("ops")
+		b.during(b.restartsWith(1), "files remove data/stats.db --yes", 0)
+		b.writes("data/a", "old")
+		backup := filepath.Join(b.TempDir(), "backup")
+		b.run("backup save "+backup, 0)
+		b.during(b.restartsWith(2), "files add data/stats.db", 0)
+		b.writes("data/a", "new", "data/stats.db", "rows")
+		b.run("files restore --yes "+backup, 1, "data/stats.db was left out", "name a PATH beside it")
+		b.during(b.restartsForPut(3), "files restore --yes "+backup+" data/a", 0)
+		b.hasFiles("data/a", "old", "data/stats.db", "rows")
+	})
+}
+
 func TestPutCanBeUndone(t *testing.T) {
 	onDeployBed(t, func(b *deployBed) {
 		b.during(b.serves(1, 0), "deploy "+b.dir, 0)

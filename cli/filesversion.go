@@ -24,7 +24,7 @@ const hintBackupList = "`botnode backup list` shows what there is"
 type filesVersion struct {
 	name string
 	at   time.Time
-	// list describes the files. Its Paths are those for which set is complete.
+	// list describes the files. Its Paths are those for which set is complete, apart from its LeftOut.
 	list          api.FileList
 	set           fileset.Set
 	lastMigration uint64
@@ -47,6 +47,7 @@ func (s *backupSources) openFiles(ctx context.Context, name string) (*filesVersi
 		name: name, at: b.Header.Created, list: filelist.Describe(bot), set: bot.FilesOutsideMigration(),
 		lastMigration: bot.Releases.LastMigration(),
 	}
+	v.list.LeftOut = bot.Files.LeftOut.OfSet
 	v.list.Count = v.set.Files()
 	v.list.SizeBytes = v.set.Size()
 	return v, nil
@@ -95,7 +96,7 @@ func (s *backupSources) openSavedFiles(ctx context.Context, name string) (*files
 	saved := all[i]
 	return &filesVersion{
 		name: name, at: savedAt(saved), set: set, lastMigration: saved.LastMigration,
-		list: api.FileList{Paths: saved.Paths, Count: saved.Count, SizeBytes: saved.SizeBytes},
+		list: api.FileList{Paths: saved.Paths, LeftOut: saved.LeftOut, Count: saved.Count, SizeBytes: saved.SizeBytes},
 	}, err
 }
 

@@ -51,7 +51,8 @@ func (f *Files) leaveOut(paths []string) {
 func (s *State) anyLeftOut() bool {
 	return slices.ContainsFunc(sortedValues(s.bots), func(b *Bot) bool {
 		l := &b.Files.LeftOut
-		return len(l.Wanted)+len(l.InForce)+len(l.OfSet) > 0
+		inSaved := slices.ContainsFunc(b.Files.Saved, func(saved SavedFiles) bool { return len(saved.LeftOut) > 0 })
+		return inSaved || len(l.Wanted)+len(l.InForce)+len(l.OfSet) > 0
 	})
 }
 
@@ -60,11 +61,17 @@ func (s *State) encodeLeftOut(w *writer) {
 		w.strings(b.Files.LeftOut.Wanted)
 		w.strings(b.Files.LeftOut.InForce)
 		w.strings(b.Files.LeftOut.OfSet)
+		for _, saved := range b.Files.Saved {
+			w.strings(saved.LeftOut)
+		}
 	}
 }
 
 func (s *State) decodeLeftOut(r *reader) {
 	for _, b := range sortedValues(s.bots) {
 		b.Files.LeftOut = LeftOut{Wanted: r.strings(), InForce: r.strings(), OfSet: r.strings()}
+		for i := range b.Files.Saved {
+			b.Files.Saved[i].LeftOut = r.strings()
+		}
 	}
 }

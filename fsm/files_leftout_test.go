@@ -32,6 +32,17 @@ func TestAPathIsLeftOutAndTakenBack(t *testing.T) {
 	b.wantObstacle(3, "only node mike, which ran the bot last, has the newest data/a.db")
 }
 
+func TestSavedFilesKnowWhatWasLeftOut(t *testing.T) {
+	b := idleFilesBench(t)
+	b.must(b.leaveOut("data/log"))
+	b.bot().saveFiles(b.state, SavedFiles{Set: firstFiles})
+	b.bot().Files.LeftOut = LeftOut{}
+	b.throughSnapshot()
+	if got := b.bot().Files.Saved[0].LeftOut; !slices.Equal(got, []string{"data/log"}) {
+		t.Errorf("the saved files lack %q", got)
+	}
+}
+
 func TestNothingIsLeftOutUnderOlderRules(t *testing.T) {
 	b := olderFilesBench(t, dataPaths)
 	b.must(&Rules{N: RulesLeftOut - 1})

@@ -40,6 +40,8 @@ type SavedFiles struct {
 	Set fileset.Set
 	// Paths are the paths for which Set is complete. There are none for a put, which replaces only single files.
 	Paths []string
+	// LeftOut are the exceptions to Paths, as LeftOut.OfSet was then.
+	LeftOut []string
 }
 
 // LastMigration returns the number of the newest release whose migration has succeeded, or 0.
@@ -68,6 +70,7 @@ func (w *Worker) saveFiles(s *State, saved SavedFiles) {
 	f := &w.Files
 	f.LastSaved++
 	saved.Number = f.LastSaved
+	saved.LeftOut = f.LeftOut.OfSet
 	saved.LastMigration = w.Releases.LastMigration()
 	f.Saved = append(slices.Clone(f.Saved), saved)
 	var memory fileset.Memory

@@ -63,6 +63,8 @@ type SavedFiles struct {
 	SizeBytes     int64  `json:"size_bytes"`
 	// Paths are the paths of which all files were saved. A put has none, since it replaces only single files.
 	Paths []string `json:"paths,omitempty"`
+	// LeftOut are the paths inside Paths that weren't replicated then.
+	LeftOut []string `json:"left_out,omitempty"`
 	// FirstPath is the path of the first saved file.
 	FirstPath string `json:"first_path"`
 }

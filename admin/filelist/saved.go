@@ -23,7 +23,7 @@ func describeSaved(f *fsm.Files) (all []api.SavedFiles) {
 		out := api.SavedFiles{
 			Name: savedName(&saved), Cause: saveCauses[saved.Cause], CreatedMS: saved.At, Paths: saved.Paths,
 			Count: saved.Set.Files(), SizeBytes: saved.Set.Size(), LastMigration: saved.LastMigration,
-			FirstPath: firstPath(saved.Set),
+			FirstPath: firstPath(saved.Set), LeftOut: saved.LeftOut,
 		}
 		if saved.Cause == fsm.SavedForMigration {
 			out.Release = saved.CauseNumber
