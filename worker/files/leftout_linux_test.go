@@ -88,6 +88,7 @@ func TestALateCutLacksAPathThatWasTakenBack(t *testing.T) {
 	n.sh("truncate -s 600M data/large")
 	check(t, n.Commit(t.Context()))
 	n.leaveOut()
+	n.endCopies() // as after a lost link
 	n.sh("rm data/large")
 	r.Close(t.Context(), false)
 	if f := n.files(); f.Set.Get("data/log") == nil && len(f.LeftOut.OfSet) == 0 {
