@@ -90,9 +90,18 @@ func (p *project) grown(args ...string) string {
 	return res.Stdout
 }
 
-// measurePeak reports the most resident memory that any node has from the beginning of an action, until all nodes have
-// applied its writes.
+// measurePeak reports the result of peakDuring, and asserts that it is within maxPeak.
 func (p *project) measurePeak(t *testing.T, what string, action func()) {
+	peak := p.peakDuring(t, action)
+	goal.AtMost(t, "a node's peak memory: "+what, maxPeak, []goal.Bytes{peak}, nil)
+	if peak > maxPeak {
+		t.Errorf("%s: a node has taken %v, want at most %v", what, peak, maxPeak)
+	}
+}
+
+// peakDuring returns the most resident memory that any node has from the beginning of an action, until all nodes have
+// applied its writes.
+func (p *project) peakDuring(t *testing.T, action func()) (peak goal.Bytes) {
 	procFile := func(id, name string) string { return fmt.Sprintf("/proc/%d/%s", p.Nodes[id].Proc.PID(), name) }
 	for _, id := range nodes {
 		const resetPeak = "5" // proc_pid_clear_refs(5)
@@ -100,7 +109,6 @@ func (p *project) measurePeak(t *testing.T, what string, action func()) {
 	}
 	action()
 	p.answers("!read data/users/0.json", `{"id":0}`)
-	var peak goal.Bytes
 	for _, id := range nodes {
 		wait.For(t, id+" has applied the writes", func() error {
 			_, err := p.Client(id).Files().Summary(t.Context())
@@ -112,10 +120,7 @@ func (p *project) measurePeak(t *testing.T, what string, action func()) {
 		p.Must(err)
 		peak = max(peak, goal.Bytes(kib<<10))
 	}
-	goal.AtMost(t, "a node's peak memory: "+what, maxPeak, []goal.Bytes{peak}, nil)
-	if peak > maxPeak {
-		t.Errorf("%s: a node has taken %v, want at most %v", what, peak, maxPeak)
-	}
+	return peak
 }
 
 // measureRestarts kills the bot's process, and reports what it takes until the next one answers.
@@ -149,8 +154,12 @@ func TestVacuumOfOverHalfTheLimit(t *testing.T) {
 	}
 	p := newGrownProject(t)
 	p.grown("fill", "wal", "298", "1") // the VACUUM leaves nine tenths: 268 MiB
-	p.grown("vacuum", "0")
-	p.answers("!read data/users/0.json", `{"id":0}`)
+	const bySizingFormula goal.Bytes = (100 + (298+268)*13/10) << 20
+	peak := p.peakDuring(t, func() { p.grown("vacuum", "0") })
+	t.Logf("a node has taken %v", peak)
+	if peak > bySizingFormula {
+		t.Errorf("that is more than the %v of the manual", bySizingFormula)
+	}
 	host := p.host()
 	var size int64
 	for _, name := range []string{"bot.db", "bot.db-wal"} {

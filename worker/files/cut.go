@@ -145,10 +145,13 @@ func needsPause(rounds int, began time.Time) bool {
 // unfinished files.
 func (c *cut) round() (calm bool, err error) {
 	paths := c.takeDirty()
+	mergedBefore := maps.Clone(c.merged)
 	found, changes, err := c.list(paths)
 	if err != nil {
 		return false, err
 	}
+	c.dropInterimVersions(found, mergedBefore)
+	c.dropInterimVersions(found, c.merged)
 	versions, err := c.readAll(found, changes)
 	if err != nil {
 		return false, err

@@ -216,3 +216,15 @@ func (f *folder) noteMerged(paths dirty, forms shortForms) {
 		}
 	}
 }
+
+// dropInterimVersions takes those of some databases that are about to be read again back to their committed versions.
+// An earlier round may have read one between a large DELETE and its VACUUM, and it would be in memory a third time.
+func (c *cut) dropInterimVersions(found listing, databases map[string]bool) {
+	for path := range databases {
+		if _, wasRead := c.lastRead[path]; wasRead && found[path] != nil {
+			c.set = c.set.With(fileset.Changes{path: c.claim.files.Set.Get(path)})
+			delete(c.lastRead, path)
+			delete(c.taken, path)
+		}
+	}
+}
