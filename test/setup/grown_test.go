@@ -96,7 +96,7 @@ func TestTheOldBotRunsUntilAllIsInstalled(t *testing.T) {
 	s.follow(strings.ReplaceAll(setup.Log(), "\r", ""), "a")
 	stopped := time.Now()
 	s.run(0, "touch ~/stopped")
-	out := s.ends(setup, 0, "users (30 files): ", "logs (2 files): 8 B", "another version of config.json")
+	out := s.ends(setup, 0, "users (30 files): ", "logs (3 files): 11 B", "another version of config.json")
 	_, rest, _ := strings.Cut(out, request)
 	s.onlyCopiesAndStarts(rest, stopped)
 	s.hasTheOldData()
