@@ -123,7 +123,6 @@ func TestCommandOfAnOutageIsDeferredByANodeThatHasJustStarted(t *testing.T) {
 			return b
 		}
 		c := start(t, slowBot, setup{})
-		c.settle()
 		c.Kill("joe")
 		command := c.interact(sim.Interact{Name: "work"})
 		time.Sleep(1500 * time.Millisecond)
