@@ -2,6 +2,7 @@ package author
 
 import (
 	"errors"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -127,8 +128,9 @@ func TestCommandOfAnOutageIsDeferredByANodeThatHasJustStarted(t *testing.T) {
 		command := c.interact(sim.Interact{Name: "work"})
 		time.Sleep(1500 * time.Millisecond)
 		must(t, c.Restart(c.ctx, "joe"))
-		if answer, err := command.Answer(c.ctx); err != nil || answer.Content != "done" {
-			t.Errorf("the user sees %q: %v", answer.Content, err)
-		}
+		wait.Until(t, "the user has the answer", func() bool {
+			isAnswer := func(p sim.Posted) bool { return p.Interaction == command.ID && p.Content == "done" }
+			return slices.ContainsFunc(c.sim.Ledger().Posted(), isAnswer)
+		})
 	})
 }
