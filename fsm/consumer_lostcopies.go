@@ -2,8 +2,8 @@ package fsm
 
 import "slices"
 
-// LostCopies tells apart those of a consumer's Crashes that were no fault of its program: the copy was lost with its node,
-// or with its supervisor. It is zero before RulesLostCopies.
+// LostCopies counts those of a consumer's Crashes that were no fault of its program, because the copy was lost with its
+// node or its supervisor. It is zero before RulesLostCopies.
 type LostCopies struct {
 	Count uint64
 	// IsLast says that Consumer.Why tells of a loss.

@@ -109,7 +109,7 @@ func (r *run) lookAtGo(ctx context.Context, f *facts) (err error) {
 	return err
 }
 
-// isDownSinceFirstSetup reports whether the bot doesn't run, and has had neither a deploy nor the end of a setup on this
+// isDownSinceFirstSetup reports whether the bot is down, has never been deployed, and has no finished setup on this
 // computer. `botnode deploy` doesn't know that cluster, so only setup can replace a build that keeps crashing.
 func (f *facts) isDownSinceFirstSetup() bool {
 	first := f.firstRecord()

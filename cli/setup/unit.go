@@ -116,8 +116,8 @@ func (c *record) dropIn() string {
 	return overwritten + text.String()
 }
 
-// goDropIn has a bot in Go restarted after a plain panic, which prints one stack and exits with 2. After an end that has
-// left no output of a crash, as with log.Fatal or a lack of memory, it gives the next process a line for its errors.
+// goDropIn has a bot in Go restarted after a plain panic, which prints one stack and exits with 2. After an end that
+// leaves no output of a crash, as with log.Fatal or a lack of memory, it gives the next process a line for its errors.
 const goDropIn = `Environment=GOTRACEBACK=single
 RestartPreventExitStatus=
 ExecStopPost=-/bin/sh -c 'file=$$STATE_DIRECTORY/` + crash.FileName + `; ` +

@@ -66,8 +66,8 @@ const (
 	expiredWhileBusy    = "The command expired before the bot could begin it"
 )
 
-// listNeverAnswered lists a command that the worker hasn't answered, unless a handler in Go or a client has. Discord has
-// then refused the node's deferral. Host.mu is held.
+// listNeverAnswered lists a command that the worker hasn't answered, unless a handler in Go or a client has. Discord
+// has then refused the node's deferral. Host.mu is held.
 func (h *Host) listNeverAnswered(a protocol.NeverAnswered) {
 	in := a.Interaction
 	record := h.deferralRecord(in.Bot, in.Token)

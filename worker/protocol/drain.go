@@ -86,7 +86,8 @@ const backlogQueueLasts = 5 * time.Minute
 // waitsForLastRequests reports whether a copy that has finished its events stays for work that no listener has awaited,
 // such as that on a queue of the program's own. The node sees such work only by its requests, and by the users who wait
 // for an answer. The wait is short, since a periodic job may make requests for ever. But without an add-on all of the
-// program's work is of that kind, so while the backlog of its start may have left it a queue, it gets the drain timeout.
+// program's work is of that kind. So it gets the whole drain timeout, as long as the backlog of its start may have left
+// it a queue.
 func (l *lifecycle) waitsForLastRequests(d drain) bool {
 	l.drainedAt = cmp.Or(l.drainedAt, d.now)
 	mayHaveLongQueue := !l.addons.reportEvents() && !l.status.hasServedFor(backlogQueueLasts, d.now)
