@@ -53,6 +53,8 @@ type restartProgress struct {
 	cure string
 	// noReplay is api.Worker.NoReplay.
 	noReplay bool
+	// isFirstStart is api.Worker.BeforeFirstLogin.
+	isFirstStart bool
 
 	told       api.RestartStep // what the last line was about
 	pausedAt   time.Time       // when it was first seen that no process serves
@@ -66,11 +68,15 @@ const noReplayText = "skipped, because worker_replay is none"
 // showWorker is show for the restart in a worker's status.
 func (p *restartProgress) showWorker(w *api.Worker) {
 	p.noReplay = w.NoReplay
+	p.isFirstStart = w.BeforeFirstLogin
 	p.show(w.Restart)
 }
 
 // pauseText says what it means for users that no process serves.
 func (p *restartProgress) pauseText() string {
+	if p.isFirstStart {
+		return "no process serves yet: the bot gets no events from before its first login"
+	}
 	if p.noReplay {
 		return "no process serves: until the new one has logged in, commands fail, and events are " + noReplayText
 	}

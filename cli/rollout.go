@@ -89,6 +89,7 @@ func (r *rollout) readReplay(ctx context.Context) {
 	defer cancel()
 	w, _ := r.client.Worker().Status(ctx) // there may be no worker yet
 	r.restart.noReplay = w.NoReplay
+	r.restart.isFirstStart = w.BeforeFirstLogin
 }
 
 // isStarting reports whether an error is the answer of a node that isn't ready for requests yet.

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 )
 
@@ -138,4 +139,13 @@ func TestWithoutAReplayNoCommandSaysThatEventsAreKept(t *testing.T) {
 		b.run("status", 0, "other events are "+skipped)
 		b.during(func() { b.ready(4) }, "resume", 0, "the events of that time are "+skipped)
 	})
+}
+
+func TestFirstStartPromisesNoEvents(t *testing.T) {
+	var out strings.Builder
+	progress := restartProgress{printer: &printer{out: &out}}
+	progress.showWorker(&api.Worker{BeforeFirstLogin: true, Restart: &api.RestartStep{Step: api.StepStarting}})
+	if got := out.String(); !strings.Contains(got, "no events from before its first login") {
+		t.Error(got)
+	}
 }

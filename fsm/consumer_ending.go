@@ -20,8 +20,7 @@ func (c *UpdateCopy) stop(s *State, b *Bot, consumer *Consumer, cp *Copy) {
 	isRolledBack := false // if so, the release was at fault, and not the supervisor
 	switch {
 	case why != "" && running:
-		b.recordCrash(consumer, cp, why)
-		b.classifyCrash(s, consumer, c.Ending.IsLost)
+		b.recordCrash(s, consumer, cp, crashCause{why: why, isLoss: c.Ending.IsLost})
 		isRolledBack = !c.Ending.Blameless && c.blame(x, cp)
 	case why != "" && cp.Crashed: // a better reason for a crash that is recorded already
 		b.explainCrash(consumer, cp, why)

@@ -15,21 +15,35 @@ type LostCopies struct {
 // ProgramCrashes returns the number of crashes as it is shown to users, which leaves the losses out.
 func (c *Consumer) ProgramCrashes() uint64 { return c.Crashes - c.LostCopies.Count }
 
-// classifyCrash says whether the crash that was just recorded for c is a loss.
-func (w *Worker) classifyCrash(s *State, c *Consumer, isLoss bool) {
+// crashCause says why a copy has ended unplanned.
+type crashCause struct {
+	why    string
+	isLoss bool
+}
+
+// countUnplannedEnd counts and explains the end of one of c's copies.
+func (w *Worker) countUnplannedEnd(s *State, c *Consumer, cp *Copy, cause crashCause) {
+	lost := &c.LostCopies
+	// After a power cut, the successor may be given to a node whose end isn't known yet. That is no second loss.
+	if cause.isLoss && lost.IsLast && lost.Successor == cp.ID && cp.State < CopyActive {
+		lost.Successor = 0
+		return
+	}
+	c.Crashes++
+	w.explainCrash(c, cp, cause.why)
 	if !s.hasRules(RulesLostCopies) {
 		return
 	}
-	if isLoss {
-		c.LostCopies.Count++
-		c.LostCopies.Successor = 0
+	if cause.isLoss {
+		lost.Count++
+		lost.Successor = 0
 		if active := c.find((*Copy).Serves); active != nil && !active.Crashed { // the lost copy didn't serve
-			c.LostCopies.noteSuccessor(active)
+			lost.noteSuccessor(active)
 		}
 	}
-	c.LostCopies.IsLast = isLoss
+	lost.IsLast = cause.isLoss
 	if c.IsPart() {
-		w.mainConsumer().LostCopies.IsLast = isLoss // it has the part's Why too
+		w.mainConsumer().LostCopies.IsLast = cause.isLoss // it has the part's Why too
 	}
 }
 

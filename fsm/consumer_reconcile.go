@@ -407,8 +407,7 @@ func (b *Bot) dropCopies(s *State, gone func(NodeRef) bool, why string) {
 		for i := range c.Copies {
 			if cp := &c.Copies[i]; gone(cp.Node) && cp.isRunning() {
 				b.loseCopy(c, cp, why)
-				b.recordCrash(c, cp, why)
-				b.classifyCrash(s, c, true)
+				b.recordCrash(s, c, cp, crashCause{why: why, isLoss: true})
 			}
 		}
 		c.remove(func(cp *Copy) bool { return gone(cp.Node) })
@@ -427,10 +426,9 @@ func (w *Worker) explainCrash(c *Consumer, cp *Copy, why string) {
 
 // recordCrash records that a copy ends unplanned. If the copy was starting as a new version, the restart is called off:
 // the other copies get that version, so that they are no longer old.
-func (w *Worker) recordCrash(c *Consumer, cp *Copy, why string) {
+func (w *Worker) recordCrash(s *State, c *Consumer, cp *Copy, cause crashCause) {
 	cp.Crashed = true
-	c.Crashes++
-	w.explainCrash(c, cp, why)
+	w.countUnplannedEnd(s, c, cp, cause)
 	if main := w.mainConsumer(); main != nil && IsOfWorker(c.Name) {
 		main.autoRestarts.last.ServedMS = 0 // a trial begins anew after a crash
 	}

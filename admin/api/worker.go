@@ -89,6 +89,8 @@ type Worker struct {
 	// OverlapUnsafe is set if there is a sign that the program loses data when two of its processes overlap. The text
 	// completes the sentence "the program ...".
 	OverlapUnsafe string `json:"overlap_unsafe,omitempty"`
+	// BeforeFirstLogin means that no process has logged in yet, so that no events are kept for the worker.
+	BeforeFirstLogin bool `json:"before_first_login,omitempty"`
 	// NoReplay means that worker_replay is none, so a new process gets no event from before its login.
 	NoReplay bool `json:"no_replay,omitempty"`
 	// Handover names a timer or a port that the active copy gives up when its successor starts, or is "".

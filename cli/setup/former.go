@@ -87,7 +87,8 @@ func (r *run) readFormer(ctx context.Context) (f former, err error) {
 		return f, ctx.Err()
 	}
 	if f.origin == "" {
-		return f, badRequest("for example: "+example, cureNoCommand)
+		return f, badRequest("for example: "+example+". If pm2 runs the bot on a server, --from HOST:FOLDER takes its "+
+			"command from there", cureNoCommand)
 	}
 	if f.app != nil && f.app.Command != nil {
 		r.Command = f.app.Command

@@ -174,6 +174,7 @@ func describeWorker(s *fsm.State, b *fsm.Bot, c *fsm.Consumer, now time.Time) *a
 	describeFiles(w, b)
 	describeStop(w, s, b, c, now)
 	describeAutoRestarts(w, b, now)
+	w.BeforeFirstLogin = !c.Begun && c.Supervisor == 0 && !b.HasParts()
 	w.NoFallback = b.NoFallback(s.Rules)
 	w.Overlap, w.OverlapWhy = overlap(c)
 	w.OverlapUnsafe = c.UnsafeOverlap()

@@ -300,6 +300,10 @@ func (env *environment) unanswered(f *facts) api.Verdict {
 		if v, down := env.noWorker(); down { // a worker that has never run hasn't asked for any event
 			return v
 		}
+		if env.bot.Worker != nil {
+			return workerDown.say("", "the event wasn't kept for the bot: it came before the bot's first login, "+
+				"or during a stop that dropped events")
+		}
 		return noCommand.say(hintCommand, "the program has no interaction handler")
 	}
 	return noHandler.say("", "no handler listens to %s", f.Type)

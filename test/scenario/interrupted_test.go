@@ -3,6 +3,7 @@
 package scenario
 
 import (
+	"fmt"
 	"regexp"
 	"strconv"
 	"strings"
@@ -91,9 +92,9 @@ func TestPowerCutIsNoCrash(t *testing.T) {
 	t.Parallel()
 	simtest.Run(t, func(t *testing.T) {
 		c := clusterWithWorker(t, idleBot, nil)
-		first := c.Bot().Worker.Node
 		ids := c.Alive()
-		for range status.CrashLoop + 1 {
+		for cut := range uint64(status.CrashLoop + 1) {
+			host := c.Bot().Worker.Node
 			for _, id := range ids {
 				c.Kill9(id)
 			}
@@ -101,11 +102,13 @@ func TestPowerCutIsNoCrash(t *testing.T) {
 				c.Launch(c.Nodes[id])
 			}
 			c.WaitReady()
-			c.awaitWorker("the bot runs again", func(*api.Worker) bool { return true })
+			c.awaitWorker("the bot runs again", func(w *api.Worker) bool { return w.LostProcesses > cut })
+			counts := fmt.Sprintf(`crashes: 0, processes lost with their node: %d\n`, cut+1)
+			c.statusMatches("joe", counts+"  last lost process: "+host)
+			c.outputMatches("joe", `the bot has lost its process on `+host+`: [^\n]*\n(.*moves from `+host+`.*\n)?`+
+				`.*starting the bot\n$`, "logs")
 		}
-		c.statusMatches(first, `crashes: 0, processes lost with their node: \d+\n  last lost process: `)
-		c.outputMatches(first, `the bot has lost its process on \w+: .* went down\n`, "logs")
-		if out := c.OK(first, "status") + c.OK(first, "errors"); strings.Contains(out, "crashed") {
+		if out := c.OK("joe", "status") + c.OK("joe", "errors"); strings.Contains(out, "crashed") {
 			t.Error(out)
 		}
 	})

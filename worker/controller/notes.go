@@ -21,6 +21,9 @@ import (
 type lineage struct {
 	last fsm.Copy        // the newest copy that was to serve; zero until the node has seen one
 	seen map[uint64]bool // the ids of such copies, while the state lists them
+	// beforeLast is the copy that last has replaced, and losses the count of lost copies when last began.
+	beforeLast fsm.Copy
+	losses     uint64
 }
 
 // noteChanges writes a line for each loss, deploy and move that has brought a copy to this node.
@@ -64,14 +67,20 @@ func (l *lineage) follow(b *fsm.Bot, worker *fsm.Consumer, self fsm.NodeRef) (li
 		if next.State == fsm.CopyOffered || waitsAsStandby || l.seen[next.ID] {
 			continue
 		}
-		if next.Node == self && next.ID == worker.LostCopies.Successor && worker.LostCopies.IsLast {
+		followsLoss := next.ID == worker.LostCopies.Successor && worker.LostCopies.IsLast
+		if followsLoss && worker.LostCopies.Count == l.losses { // the last copy was to follow it too, and never served
+			l.last = l.beforeLast
+		}
+		if next.Node == self && followsLoss {
 			text := subjectOfNote(worker.Shards) + " has lost its process on " + worker.LastCrash()
 			lines = append(lines, botlog.Line{Kind: api.LogStop, Release: next.Release, Text: text})
 		}
 		if next.Node == self && l.last.ID != 0 && next.Parent == 0 { // a child goes with its parent
 			lines = append(lines, describeChange(b, subjectOfNote(worker.Shards), &l.last, next)...)
 		}
+		l.beforeLast = l.last
 		l.last = *next
+		l.losses = worker.LostCopies.Count
 		l.seen[next.ID] = true
 		maps.DeleteFunc(l.seen, func(id uint64, _ bool) bool {
 			_, listed := worker.Copy(id)
