@@ -24,7 +24,7 @@ var badValues = map[string][]string{
 	"worker_event_timeout": {"-1s"}, "worker_drain_timeout": {"2d"},
 	"worker_overlap": {"maybe"}, "worker_reruns": {"twice"}, "worker_match_by_order": {"maybe"},
 	"files": {"[.]", "[data, ../data]"}, "accept_deploys": {"maybe"},
-	"worker_defer": {"maybe"}, "worker_linger": {"-1s"}, "worker_linger_voice": {"25h"},
+	"worker_defer": {"maybe"}, "worker_restart_blocked": {"maybe"}, "worker_linger": {"-1s"}, "worker_linger_voice": {"25h"},
 	"worker_load_timeout": {"-1s"}, "worker_quiet_timeout": {"2"}, "worker_pace": {"maybe"},
 	"worker_replay":     {"some"},
 	"standby_stateless": {"maybe"}, "worker_canary": {"-1s"},

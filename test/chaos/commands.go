@@ -13,6 +13,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/internal/testkit/testbot"
 )
 
@@ -101,12 +102,31 @@ func (c *commands) judge(effects map[string]int) {
 		word, _, _ := strings.Cut(p.Content, " ")
 		mayGetNotice := runsOnce || c.r.worker.hasFailedForGood(jobs[p.Interaction])
 		isNoticeOfWorker := p.Content == api.DefaultNotice || (isNotice(p) && mayGetNotice)
-		isExpected := isNoticeOfWorker || slices.Contains([]string{"answer", "follow-up", "…"}, word)
+		isOfAnswer := slices.Contains([]string{"answer", "follow-up", "…"}, word)
+		isExpected := isNoticeOfWorker || isOfAnswer || c.rightlySaysUnanswered(p)
 		if p.Interaction != 0 && !isExpected {
 			c.r.violate("a user is told at %.1fs: %q", c.r.since(p.At), p.Content)
 			c.r.worker.logRuns(jobs[p.Interaction])
 		}
 	}
+}
+
+// rightlySaysUnanswered reports whether a post says that the bot didn't respond, and that is so. An answer that a fault
+// has delayed may still come, and has to remove the post.
+func (c *commands) rightlySaysUnanswered(p sim.Posted) bool {
+	if p.Content != deferral.Unanswered {
+		return false
+	}
+	posted := c.r.cluster.Sim.Ledger().Posted()
+	i := slices.IndexFunc(posted, func(other sim.Posted) bool {
+		return other.Interaction == p.Interaction && strings.HasPrefix(other.Content, "answer ")
+	})
+	if i < 0 {
+		return true
+	}
+	answeredAt := posted[i].At
+	wasDelayed := answeredAt.After(p.At) && c.r.faultMayDelay(span{p.At.Add(-answerWindow), answeredAt})
+	return wasDelayed && c.contentOf(p) == ""
 }
 
 func (c *commands) problemsOf(x command, shown posts, acknowledged bool, effects int) (problems []string) {

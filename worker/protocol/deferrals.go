@@ -75,8 +75,9 @@ func (list *botInteractions) suspendWatching(in *Interaction) {
 	}
 }
 
-func (list *botInteractions) resumeWatching() {
+func (list *botInteractions) resumeWatching(now Time) {
 	for _, in := range list.awaitingContact {
+		in.watch.lastOpenAt = now // its event may have been finished only a moment ago
 		in.watch.awaitsContact = false
 		list.startWatching(in)
 	}
@@ -94,7 +95,7 @@ func (h *Host) SetDistance(bot string, distance deferral.Distance) {
 func (h *Host) watchInteractions(state *fsm.State) {
 	for _, list := range h.interactions {
 		if h.at.Contact {
-			list.resumeWatching()
+			list.resumeWatching(h.at.Now)
 		}
 		list.watchDueNotices(state.Bot(list.bot))
 		if len(list.watched) == 0 {

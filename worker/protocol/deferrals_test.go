@@ -47,3 +47,30 @@ func TestOldInteractionsAreNotWatchedDuringAReplay(t *testing.T) {
 		t.Errorf("with contact, the node does %+v", actions[0])
 	}
 }
+
+// A node that was cut off can't know for how long an event has been finished, and unawaited work may still answer it.
+func TestReturningNodeWaitsBeforeItWithdrawsADeferral(t *testing.T) {
+	r := newRigWith(link.Settings{Defer: true})
+	r.connectShard()
+	p := r.login(link.Message{}, 0)
+	r.commitWith(discord.EventInteractionCreate, r.now, `"application_id":"7","type":2,"token":"t","data":{"name":"x"},`)
+	p.pass(time.Second)
+	name := fsm.DeferralName("t")
+	record := deferral.Record{Type: deferral.Deferred, Outcome: deferral.Accepted}
+	r.apply(&fsm.PutDeferral{Bot: "default", Name: name, Now: r.wall(), Record: record})
+
+	returning := &Host{}
+	actionsAt := func(now Time, contact bool) int {
+		r.m.View(func(_ uint64, s *fsm.State) {
+			returning.Step(Moment{Now: now, Wall: r.wall() + now.Milliseconds(), Contact: contact}, s)
+		})
+		return len(returning.Actions())
+	}
+	actionsAt(answerWindow, false)
+	if n := actionsAt(time.Minute, true); n != 0 {
+		t.Errorf("%d actions at its return", n)
+	}
+	if n := actionsAt(time.Minute+withdrawAfter+sweepEvery, true); n != 1 {
+		t.Errorf("%d actions after the wait, want the proposal of the withdrawal", n)
+	}
+}
