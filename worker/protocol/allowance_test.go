@@ -150,23 +150,29 @@ func TestEndOfASupervisorIsNoFaultOfTheProgram(t *testing.T) {
 	}
 }
 
+// restartWhileBusy restarts a program that makes requests for some time, and asserts how long that takes.
+func (p *program) restartWhileBusy(t *testing.T, busyFor, want time.Duration) {
+	t.Helper()
+	asked := p.now
+	p.apply(&fsm.RestartConsumer{ConsumerRef: rigWorker, Version: 1})
+	for p.now < asked+busyFor && len(p.stops) == 0 {
+		_, _ = p.copy.Admit(0)
+		p.pass(100 * time.Millisecond)
+		p.copy.EndRequest(p.now)
+	}
+	p.pass(time.Second)
+	if len(p.stops) != 1 || p.stops[0]-asked != want {
+		t.Errorf("busy for %v: asked at %v, stopped at %v", busyFor, asked, p.stops)
+	}
+}
+
 func TestRestartWaitsBrieflyForRequests(t *testing.T) {
 	for busyFor, want := range map[time.Duration]time.Duration{
 		0: 0, 2 * time.Second: 2*time.Second + requestGap, time.Minute: longestPause,
 	} {
 		p := newOutage(runsOnce).login(link.Message{}, 0)
 		p.pass(time.Second)
-		asked := p.now
-		p.apply(&fsm.RestartConsumer{ConsumerRef: rigWorker, Version: 1})
-		for p.now < asked+busyFor && len(p.stops) == 0 {
-			_, _ = p.copy.Admit(0)
-			p.pass(100 * time.Millisecond)
-			p.copy.EndRequest(p.now)
-		}
-		p.pass(time.Second)
-		if len(p.stops) != 1 || p.stops[0]-asked != want {
-			t.Errorf("busy for %v: asked at %v, stopped at %v", busyFor, asked, p.stops)
-		}
+		p.restartWhileBusy(t, busyFor, want)
 	}
 }
 
@@ -178,17 +184,6 @@ func TestRestartWaitsForTheQueueOfAProgramWithoutAnAddon(t *testing.T) {
 	} {
 		p := newOutage(link.Settings{DrainTimeoutMS: 30_000}).loginWithoutAddon()
 		p.pass(tc.uptime)
-		busyFor, want := tc.busyFor, tc.want
-		asked := p.now
-		p.apply(&fsm.RestartConsumer{ConsumerRef: rigWorker, Version: 1})
-		for p.now < asked+busyFor && len(p.stops) == 0 {
-			_, _ = p.copy.Admit(0)
-			p.pass(100 * time.Millisecond)
-			p.copy.EndRequest(p.now)
-		}
-		p.pass(time.Second)
-		if len(p.stops) != 1 || p.stops[0]-asked != want {
-			t.Errorf("busy for %v: asked at %v, stopped at %v", busyFor, asked, p.stops)
-		}
+		p.restartWhileBusy(t, tc.busyFor, tc.want)
 	}
 }
