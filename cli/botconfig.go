@@ -242,19 +242,23 @@ func setPlacement(c botConfig, v string) error {
 	return nil
 }
 
-func setFailback(c botConfig, v string) error {
-	b, err := userinput.Bool(v)
+func parseBoolSetting(v string) (bool, error) {
+	isOn, err := userinput.Bool(v)
 	if err != nil {
-		return fmt.Errorf("invalid value %q: must be true or false", v)
+		return false, fmt.Errorf("invalid value %q: %w", v, err)
 	}
-	c.Failback = b
-	return nil
+	return isOn, nil
+}
+
+func setFailback(c botConfig, v string) (err error) {
+	c.Failback, err = parseBoolSetting(v)
+	return err
 }
 
 func setFollowWorker(c botConfig, v string) error {
-	follows, err := userinput.Bool(v)
+	follows, err := parseBoolSetting(v)
 	if err != nil {
-		return fmt.Errorf("invalid value %q: must be true or false", v)
+		return err
 	}
 	c.FollowWorker = nil
 	if !follows {

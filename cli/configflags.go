@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/input/userinput"
 	"github.com/botnode/botnode/node/status"
 	"github.com/botnode/botnode/worker/link"
 )
@@ -72,9 +71,9 @@ func setAlertErrorText(c botConfig, value string) error {
 		c.AlertErrorText = nil
 		return nil
 	}
-	withText, err := userinput.Bool(value)
+	withText, err := parseBoolSetting(value)
 	if err != nil {
-		return fmt.Errorf("invalid value %q: must be true or false", value)
+		return err
 	}
 	c.AlertErrorText = &withText
 	return nil

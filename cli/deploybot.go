@@ -123,15 +123,36 @@ func (a deployCommands) confirmBot(ctx context.Context, c *api.Client, plan *dep
 // checkProject refuses a folder of another project than the one that the cluster runs, unless the cluster was found by
 // the folder's project file. Variables that name a cluster often stay in a shell after a change of folder.
 func (p *deployPlan) checkProject(dir string, base *api.ReleaseSums) error {
-	if p.isProjectsCluster || p.allowsOtherBot || base.Project == "" {
+	if p.isProjectsCluster || p.allowsOtherBot {
 		return nil
 	}
 	file, err := project.Find(dir)
-	if err != nil || file.ID == base.Project {
+	if err != nil {
 		return nil //nolint:nilerr // a folder without a valid project file has no id to compare
 	}
-	err = fmt.Errorf("%w: nothing was changed, because the cluster runs another bot: its project has the id %s, "+
-		"and %s has %s", errs.ErrRefused, visible(base.Project), visible(file.Path()), file.ID)
+	return refuseOtherProject(file, base.Project, "to replace that bot with this folder, pass --yes")
+}
+
+// checkProjectHere is checkProject for the commands that change a bot's files, variables or release from within the
+// working directory.
+func (a *caller) checkProjectHere(ctx context.Context, c *api.Client) error {
+	file, err := project.Find(".")
+	if err != nil || a.target.botFolder != "" || a.isForSetup {
+		return nil //nolint:nilerr // a folder without a valid project file has no id to compare
+	}
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	defer cancel()
+	base, _ := c.Releases().Sums(ctx) // a cluster that takes no deploys has no id, and the command reports other errors
+	return refuseOtherProject(file, base.Project, "to change that bot, run the command outside of this folder")
+}
+
+// refuseOtherProject returns an error if the running release has a project's id, and file has another.
+func refuseOtherProject(file *project.File, runningID, ifMeant string) error {
+	if runningID == "" || runningID == file.ID {
+		return nil
+	}
+	err := fmt.Errorf("%w: nothing was changed, because the cluster runs another bot: its project has the id %s, "+
+		"and %s has %s", errs.ErrRefused, visible(runningID), visible(file.Path()), file.ID)
 	return errs.WithHint(err, "check --http, BOTNODE_HTTP, and BOTNODE_ADMIN_TOKEN or its file, which may be left "+
-		"from the other bot; to replace that bot with this folder, pass --yes")
+		"from the other bot; "+ifMeant)
 }

@@ -81,3 +81,18 @@ func TestADeployFromAnotherProjectIsRefused(t *testing.T) {
 		b.run("deploy "+b.dir, 1, "id secondbot, and .* has firstbot")
 	})
 }
+
+func TestOtherChangesFromAnotherProjectAreRefused(t *testing.T) {
+	other := t.TempDir()
+	writeInto(t, other, project.FileName+"=id: secondbot\nhosts: [a]\n", ".env=A=1")
+	t.Chdir(other)
+	onDeployBed(t, func(b *deployBed) {
+		writeInto(t, b.dir, project.FileName+"=id: firstbot\nhosts: [a]\n")
+		b.during(b.serves(1, 0), "deploy "+b.dir, 0)
+		for _, command := range []string{"files put .env", "env set A=1", "env import .env", "rollback"} {
+			b.run(command, 1, "nothing was changed", "id firstbot, and .* has secondbot", "outside of this folder")
+		}
+		writeInto(t, other, project.FileName+"=id: firstbot\nhosts: [a]\n")
+		b.run("env set --no-restart A=1", 0, "at its next start")
+	})
+}

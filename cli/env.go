@@ -101,6 +101,9 @@ func (a envCommands) change(
 		if err != nil {
 			return err
 		}
+		if err := a.checkProjectHere(ctx, client); err != nil {
+			return err
+		}
 		change, err := read(ctx, args)
 		if err != nil {
 			return err

@@ -41,6 +41,9 @@ func (a fileCommands) put() *cobra.Command {
 		if err != nil {
 			return nil, err
 		}
+		if err := a.checkProjectHere(ctx, &n.client); err != nil {
+			return nil, err
+		}
 		before, replaced, err := a.confirmPut(ctx, n, set, cmp.Or(*from, args[0]), *yes)
 		if err != nil {
 			return nil, err

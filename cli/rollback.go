@@ -22,6 +22,9 @@ func (a deployCommands) rollback() *cobra.Command {
 			"Needs a token with the deploy right, and has the exit codes of `botnode deploy`.",
 	}
 	return a.deploying(c, func(ctx context.Context, n *anyNode, args []string) (any, error) {
+		if err := a.checkProjectHere(ctx, &n.client); err != nil {
+			return nil, err
+		}
 		r, err := newRollout(ctx, n)
 		if err != nil {
 			return nil, err

@@ -160,7 +160,7 @@ func problemsText(s style, st *api.Status) string {
 	if len(st.Problems) > 0 {
 		fmt.Fprintf(&b, "%s\n", s.bold("problems"))
 		for _, p := range st.Problems {
-			fmt.Fprintf(&b, "  %s %s\n      %s\n", s.yellow("!"), visible(p.Message), s.dim(p.Hint))
+			fmt.Fprintf(&b, "  %s %s\n      %s\n", s.yellow("!"), withBotName(p.Message, st), s.dim(p.Hint))
 		}
 	}
 	return paragraphs(b.String(), notesText(s, st))
@@ -173,7 +173,7 @@ func notesText(s style, st *api.Status) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s\n", s.bold("notes"))
 	for _, n := range st.Notes {
-		fmt.Fprintf(&b, "  - %s\n      %s\n", visible(n.Message), s.dim(n.Hint))
+		fmt.Fprintf(&b, "  - %s\n      %s\n", withBotName(n.Message, st), s.dim(n.Hint))
 	}
 	return b.String()
 }

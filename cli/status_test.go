@@ -22,3 +22,16 @@ func TestStatusShowsMixedVersions(t *testing.T) {
 		t.Errorf("one version:\n%s", text)
 	}
 }
+
+func TestProblemsHaveTheNameAtDiscord(t *testing.T) {
+	st := &api.Status{Bots: []api.Bot{{Name: DefaultBot, UserName: "Ca$h"}, {Name: "default-2", UserName: "Two"}}}
+	for message, want := range map[string]painted{
+		"the worker of bot default has crashed": "the worker of bot Ca$h has crashed",
+		"bot default's worker; bot default":     "bot Ca$h's worker; bot Ca$h",
+		"bot default-2 has 1 dead letter":       "bot default-2 has 1 dead letter",
+	} {
+		if got := withBotName(message, st); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

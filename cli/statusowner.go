@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -54,6 +55,18 @@ func botTitle(b *api.Bot) string {
 		return "bot " + b.UserName
 	}
 	return "bot " + b.Name + " (" + b.UserName + ")"
+}
+
+var defaultBotInText = regexp.MustCompile(`\bbot ` + DefaultBot + `([^\w-]|$)`)
+
+// withBotName puts the bot's name at Discord in place of "default", which the owner of a single bot has never chosen.
+func withBotName(message string, st *api.Status) painted {
+	i := slices.IndexFunc(st.Bots, func(b api.Bot) bool { return b.Name == DefaultBot })
+	if i < 0 {
+		return visible(message)
+	}
+	title := strings.ReplaceAll(botTitle(&st.Bots[i]), "$", "$$")
+	return visible(defaultBotInText.ReplaceAllString(message, title+"${1}"))
 }
 
 // workerCondition completes the sentence that begins with the bot's name. A bot is up only if users can reach it, which

@@ -154,6 +154,7 @@ func (c *Cluster) facts(st *api.Status, reports map[string]status.Report) status
 		Removed:        c.Member.Removed(),
 		Configs:        make(map[string]fsm.Config),
 		SessionIntents: make(map[string]discord.Intents),
+		Gaps:           make(map[string][]fsm.GapRecord),
 		Requirements:   c.Requirements,
 	}
 	f.Holds = c.Member.Leader().Holds()
@@ -171,6 +172,7 @@ func (c *Cluster) facts(st *api.Status, reports map[string]status.Report) status
 		for _, name := range s.BotNames() {
 			f.Configs[name] = s.Bot(name).Config
 			f.SessionIntents[name] = sessionIntents(s.Bot(name))
+			f.Gaps[name] = status.RecentGaps(s.Bot(name), f.Now)
 		}
 	})
 	return f

@@ -49,6 +49,8 @@ type Facts struct {
 	Configs map[string]fsm.Config
 	// SessionIntents holds, by bot, the intents that all of its sessions have.
 	SessionIntents map[string]discord.Intents
+	// Gaps holds the result of RecentGaps, by bot.
+	Gaps map[string][]fsm.GapRecord
 	// Discord is what Discord refuses to single nodes.
 	Discord DiscordFacts
 	// RemovedBots names the bots that an operator has removed.
@@ -194,6 +196,7 @@ func (f *finder) bot(b *api.Bot) {
 	f.refusedByDiscord(b)
 	f.differingFlags(b)
 	f.placement(b)
+	f.gaps(b)
 	if b.DeadLetters > 0 {
 		f.add("dead_letters", "see them with `botnode dead-letter list`",
 			"bot %s has %s", b.Name, plural.Of(b.DeadLetters, "dead letter"))

@@ -1,7 +1,6 @@
 package why
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -12,6 +11,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/author/interactions"
+	"github.com/botnode/botnode/node/status"
 )
 
 // maxIncidents is how many past gaps and outages are listed.
@@ -102,17 +102,6 @@ func (env *environment) trouble(sh *api.Shard) (api.Verdict, bool) {
 	return api.Verdict{}, false
 }
 
-// gapReasons explains the kinds of fsm.GapRecord.
-var gapReasons = map[string]string{
-	"session":   "the shard's session couldn't be resumed",
-	"planned":   "the shard's session was replaced on purpose",
-	"jump":      "Discord skipped events when the session was resumed",
-	"elsewhere": "another cluster was using the shard's session",
-	"state":     "the shard's session was imported from another cluster",
-	"succession": "the shard's session was replaced, " +
-		"and events may have been missed between the old and the new session",
-}
-
 // incidents lists the incidents that have ended since a time: first the gaps, which lose events, and then the outages,
 // which only delay them. Within each kind the newest comes first. An outage counts only if it was long enough for an
 // interaction to expire.
@@ -128,7 +117,7 @@ func (env *environment) incidents(since time.Time) (out []api.Verdict) {
 		if inScope && g.Kind != fsm.GapConsumer {
 			add(gap.suspect("ask the user to try again",
 				"shard %d may have lost events during an interruption (gap) that ended %s ago: %s",
-				g.Shard.Index, env.age(time.UnixMilli(g.At)), cmp.Or(gapReasons[g.Kind], g.Kind)), g.At)
+				g.Shard.Index, env.age(time.UnixMilli(g.At)), status.GapReason(g)), g.At)
 		}
 	}
 	for _, o := range env.outages {
