@@ -16,6 +16,7 @@ import (
 
 const (
 	deathRounds = 5
+	deathRate   = 200 // pings a second
 	// tooLate is when an answer that isn't there is taken for lost.
 	tooLate = 2 * time.Second
 )
@@ -137,7 +138,7 @@ func (c *cluster) kill(ctx context.Context) (all deaths, err error) {
 	}
 	// A library takes all guilds anew, which is too slow for several rounds.
 	p := c.nodes[0]
-	err = c.death(ctx, &all, 8*time.Second, func() error { return errors.Join(p.Kill(), p.start()) })
+	err = c.death(ctx, &all, deathRate, 8*time.Second, func() error { return errors.Join(p.Kill(), p.start()) })
 	return all, err
 }
 
@@ -170,7 +171,7 @@ func (c *cluster) deaths(ctx context.Context, span time.Duration, f fault) (all 
 		if err := pause(ctx, time.Second); err != nil {
 			return all, err
 		}
-		if err := c.death(ctx, &all, span, func() error { return f.begin(victim) }); err != nil {
+		if err := c.death(ctx, &all, deathRate, span, func() error { return f.begin(victim) }); err != nil {
 			return all, err
 		}
 		if err := f.end(victim); err != nil {
@@ -183,12 +184,12 @@ func (c *cluster) deaths(ctx context.Context, span time.Duration, f fault) (all 
 	return all, nil
 }
 
-// death sends 200 pings a second for a span, calls fail after the first second, and adds what users have seen.
-func (c *cluster) death(ctx context.Context, all *deaths, span time.Duration, fail func() error) error {
+// death sends pings at a rate for a span, calls fail after the first second, and adds what users have seen.
+func (c *cluster) death(ctx context.Context, all *deaths, rate float64, span time.Duration, fail func() error) error {
 	led := c.sim.Ledger()
 	begun := time.Now()
 	missed := led.Summary().Undeliverable
-	running := c.sim.StartLoad(sim.Load{Kind: "ping", Rate: 200, Seconds: span.Seconds()})
+	running := c.sim.StartLoad(sim.Load{Kind: "ping", Rate: rate, Seconds: span.Seconds()})
 	if err := pause(ctx, time.Second); err != nil {
 		return err
 	}

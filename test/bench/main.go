@@ -4,7 +4,7 @@
 // root: it builds the programs, and runs real nodes against the simulator. Other libraries are measured beside them, as
 // one process each that nothing replicates: discord.js where Node.js is, discordgo and disgo.
 //
-//	go run ./test/bench               # all that has a goal: the first five sections of docs/benchmarks.md
+//	go run ./test/bench               # all that has a goal or a control; see docs/benchmarks.md
 //	go run ./test/bench -only rates -sides three,discord.js -rates 200,2000 -bot OLD,NEW -profile DIR
 //
 // Figures of a shared machine are noisy: compare ratios of one run.
@@ -29,7 +29,8 @@ func main() { os.Exit(run()) }
 
 // goalParts make the tables of goals, and otherParts are the rest of what can be measured.
 var (
-	goalParts  = "ordinary,handlers,slow,silence,kill,restart,worker-cpu,worker-failover," + testParts()
+	goalParts = "ordinary,handlers,slow,silence,kill,restart,worker-stops,worker-cpu,worker-failover," +
+		testParts()
 	otherParts = "rates,scale,cycles,firehose,kv,timers,memory,sizes,arrival,cache,snapshot,proxy"
 )
 
@@ -104,6 +105,7 @@ func (o options) parts(ctx context.Context, g *goals, w *workerGoals, tests *tes
 		{"silence", func() error { return g.silence(ctx) }},
 		{"kill", func() error { return g.kill(ctx) }},
 		{"restart", func() error { return g.restart(ctx) }},
+		{"worker-stops", func() error { return workerStops(ctx, t) }},
 		{"worker-cpu", func() error { return w.cpu(ctx, o.span) }},
 		{"worker-failover", func() error { return w.failover(ctx) }},
 		{"rates", func() error { return rates(ctx, o.sides, o.traffic, o.span) }},
