@@ -23,6 +23,7 @@ const (
 	LogDeploy  = "deploy"  // the next process runs another release than the last one
 	LogMove    = "move"    // the bot has come from another node
 	LogReruns  = "reruns"  // the process has asked for an event's key, so its interrupted listeners run again
+	LogWarning = "warning" // something may keep the process from answering
 	LogDropped = "dropped" // lines are missing here
 	LogErased  = "erased"  // `botnode forget` has erased the node's earlier lines
 )

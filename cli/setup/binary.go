@@ -101,30 +101,37 @@ func archiveName(version, arch string) string {
 	return "botnode_" + number + "_linux_" + arch + ".tar.gz"
 }
 
-// find looks for this program's version for a processor: at --binary; else it is this program itself, if static;
-// else it is beside this program, or can be built from the source that this program was built from.
+// npmPackageName returns the name of the release's file for npm that has the same binary.
+func npmPackageName(version, arch string) string {
+	number, _, _ := strings.Cut(version, "+")
+	return "botnode-linux-" + strings.Replace(arch, "amd64", "x64", 1) + "-" + number + ".tgz"
+}
+
+// find looks for this program's version for a processor: at --binary; else it is this program itself, if static.
+// Without --binary it may also be beside this program, or be built from the source that this program was built from.
 func (b *binaries) find(arch, version string) binarySource {
 	s := binarySource{build: ownBuild(version), arch: arch}
 	self := b.self
 	_, source, _, _ := runtime.Caller(0)
 	places := []string{filepath.Dir(self), filepath.Dir(filepath.Dir(self)), filepath.Join(source, "../../..")}
 	runsThere := runtime.GOOS == "linux" && runtime.GOARCH == arch
+	// A program from `go install` isn't static: it needs the C library of its computer, or a newer one.
+	target, isCompiled := compiled.TargetOf(self)
+	runsOnAnyLinux := runsThere && isCompiled && target.Loader == ""
 	switch {
 	case b.given != "":
 		places = []string{b.given}
+	case runsOnAnyLinux:
+		places = nil
 	case runsThere:
 		s.fallback = self
-		// A program from `go install` isn't static: it needs the C library of its computer, or a newer one.
-		if target, isCompiled := compiled.TargetOf(self); isCompiled && target.Loader == "" {
-			places = nil
-		}
 	}
 	for _, place := range places {
 		if s.findAt(place); s.exists() {
 			break
 		}
 	}
-	if !s.exists() && s.fallback != "" {
+	if !s.exists() && (runsOnAnyLinux || s.fallback != "") {
 		s.file = self
 		s.isOwn = true
 	}
@@ -146,6 +153,7 @@ func (r *run) getBinary(ctx context.Context, s step) error {
 // findAt takes a place if it has the binary.
 func (s *binarySource) findAt(place string) {
 	name := archiveName(s.Version, s.arch)
+	npmName := npmPackageName(s.Version, s.arch)
 	goMod, _ := os.ReadFile(filepath.Join(place, "go.mod")) //nolint:gosec // the user has named the place
 	_, noGo := exec.LookPath("go")
 	isCheckout := strings.HasPrefix(string(goMod), "module "+module+"\n")
@@ -156,6 +164,8 @@ func (s *binarySource) findAt(place string) {
 		s.file = place
 	case isFile(filepath.Join(place, name)):
 		s.archive = filepath.Join(place, name)
+	case isFile(filepath.Join(place, npmName)):
+		s.archive = filepath.Join(place, npmName)
 	case isCheckout && noGo == nil:
 		s.checkout = place
 	}

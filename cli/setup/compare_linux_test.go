@@ -142,4 +142,8 @@ func TestOnlyAStaticProgramIsSentAsItIs(t *testing.T) {
 	if s := b.find(runtime.GOARCH, "1.2.3"); err != nil || !s.isOwn {
 		t.Errorf("a built program gives %+v, %v", s, err)
 	}
+	b.given = folderWith(t, map[string]string{archiveName("1.2.3", "riscv64"): ""})
+	if s := b.find(runtime.GOARCH, "1.2.3"); !s.isOwn {
+		t.Errorf("beside the archive for another processor, it gives %+v", s)
+	}
 }

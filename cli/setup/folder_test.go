@@ -158,6 +158,15 @@ func TestBinariesForAnotherProcessor(t *testing.T) {
 	}
 }
 
+func TestABinaryIsFoundInAFileForNPM(t *testing.T) {
+	for arch, name := range map[string]string{"amd64": "botnode-linux-x64-1.2.3.tgz", "arm64": "botnode-linux-arm64-1.2.3.tgz"} {
+		b, _ := newBinaries(folderWith(t, map[string]string{name: ""}))
+		if source := b.find(arch, "1.2.3+abc"); filepath.Base(source.archive) != name {
+			t.Errorf("for %s: %+v", arch, source)
+		}
+	}
+}
+
 func TestABinaryIsBuiltInACheckout(t *testing.T) {
 	if testing.Short() {
 		t.Skip("long form")

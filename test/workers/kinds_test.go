@@ -285,6 +285,7 @@ func block(x *botRun) int {
 		if n := x.Logged("worker_blocked"); n != 1 || ended(x.pid) == nil {
 			x.T.Errorf("%d warnings; the process: %v", n, ended(x.pid))
 		}
+		x.Must(x.node.says("the event loop has been blocked for", "logs"))
 	}
 	return len(x.records("charge"))
 }

@@ -134,8 +134,9 @@ func (c *Copy) finishEvent(a protocol.Finished) {
 	c.runs.done(a.Pos, a.Timeout)
 }
 
-// logBlocked warns that the program hasn't read its gateway connection for the time d.
+// logBlocked warns that the program hasn't read its gateway connection for the time d. Host.mu is held.
 func (c *Copy) logBlocked(d time.Duration) {
+	c.noteBlocked(d)
 	c.host.o.Logger.Warn("the worker's program is blocked, and events wait for it: "+
 		"move slow synchronous calls off its event loop", zap.String("code", "worker_blocked"),
 		zap.String("bot", c.ref.Bot), zap.Duration("for", d), c.partField())

@@ -61,7 +61,7 @@ func (r *runs) listUnanswered(e *fsm.Entry) {
 
 // The reasons why a command has got no answer.
 const (
-	unansweredByProgram = "The bot didn't answer in time; `botnode logs` has what it printed"
+	unansweredByProgram = "The bot gave no answer in time, perhaps after an error; `botnode logs` has what it printed"
 	expiredWhileDown    = "The command expired while the bot was down"
 	expiredWhileBusy    = "The command expired before the bot could begin it"
 )

@@ -120,6 +120,7 @@ func (c *Copy) setOrigin(startPos uint64, intents discord.Intents, lacksAddon bo
 	}
 	guilds := past.Cache()
 	c.runs.noteIdentify(intents, guilds)
+	c.host.input(func() { c.noteIntents(intents) })
 
 	origin := protocol.Origin{From: startPos, Last: startPos}
 	if !lacksAddon { // only an add-on can keep the listeners from running for old messages

@@ -4,10 +4,12 @@ import (
 	"fmt"
 	"maps"
 	"strings"
+	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/diagnostics/botlog"
 	"github.com/botnode/botnode/internal/diagnostics/errpattern"
@@ -199,4 +201,21 @@ func whyStopped(b *fsm.Bot, name string, id uint64) string {
 		return " for a restart"
 	}
 	return ""
+}
+
+// noteBlocked writes the line for a program that has read no event for the time d.
+func (c *Copy) noteBlocked(d time.Duration) {
+	text := fmt.Sprintf("the event loop has been blocked for %v, as by an endless loop or a slow synchronous call; "+
+		"`botnode why` shows the latest events", d.Round(time.Second))
+	c.keep(botlog.Line{Kind: api.LogWarning, Text: text})
+}
+
+// noteIntents writes a line if a program asks for the messages of guilds, but not for their text. Its prefix commands
+// then fail without an error.
+func (c *Copy) noteIntents(intents discord.Intents) {
+	if intents.Has(discord.IntentGuildMessages) && !intents.Has(discord.IntentMessageContent) {
+		const text = "the bot doesn't ask for the intent MESSAGE_CONTENT, " +
+			"so messages in guilds come without their text, unless they mention it"
+		c.keep(botlog.Line{Kind: api.LogWarning, Text: text})
+	}
 }

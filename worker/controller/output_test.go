@@ -7,9 +7,11 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/diagnostics/redact"
 	"github.com/botnode/botnode/worker/link"
+	"github.com/botnode/botnode/worker/protocol"
 )
 
 // These tests are about what an operator gets to see of a copy: `botnode logs`, the stories and the list of errors.
@@ -51,6 +53,26 @@ func TestOutputReachesTheLogs(t *testing.T) {
 			"crash: the bot has crashed: exit status 1",
 		)
 	})
+}
+
+func TestLogsNameAMissingIntentForTexts(t *testing.T) {
+	for intents, warnings := range map[discord.Intents][]string{
+		discord.IntentGuilds: nil,
+		discord.IntentGuildMessages | discord.IntentMessageContent: nil,
+		discord.IntentGuildMessages: {"warning: the bot doesn't ask for the intent MESSAGE_CONTENT, " +
+			"so messages in guilds come without their text, unless they mention it"},
+	} {
+		withSession(t, func(b *bed) {
+			p := b.joe.supervise(rules{}).start()
+			p.openAddon()
+			stream, _, err := p.host.Copy(p.client()).Begin(p.Context(), protocol.Identify{
+				Shards: 1, Intents: intents, Passes: func(*fsm.Entry) bool { return true },
+			})
+			b.check(err)
+			defer stream.Close()
+			b.wantLogs(append([]string{"start: starting the bot"}, warnings...)...)
+		})
+	}
 }
 
 func TestListenersErrorsAreRecordedWithoutSecrets(t *testing.T) {

@@ -177,7 +177,7 @@ func TestLateAnswerFillsTheDeferral(t *testing.T) {
 	})
 }
 
-const listedAsUnanswered = " unanswered The bot didn't answer in time; `botnode logs` has what it printed"
+const listedAsUnanswered = " unanswered The bot gave no answer in time, perhaps after an error; `botnode logs` has what it printed"
 
 func TestDeferralThatGetsNoAnswerIsWithdrawn(t *testing.T) {
 	withCommand(t, rules{defers: true}, func(b *bed, p *program, c command) {

@@ -55,7 +55,7 @@ func (c *WorkerCopy) EventsWaitFor() string {
 	case !c.status.hasServed:
 		return "the new process to start"
 	case c.IsBlocked():
-		return "the program, whose event loop is blocked; `botnode worker restart --now` ends it"
+		return "the program, whose event loop is blocked; `botnode restart --now` ends it after the drain timeout"
 	case c.connections.anyIsFull():
 		return waitForReading
 	case c.events.isFull():
