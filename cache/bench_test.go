@@ -15,7 +15,7 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-// The population that docs/benchmarks.md speaks of: 999,500 members in 10,000
+// The population of the benchmarks: 999,500 members in 10,000
 // guilds, one of 50,000, 499 of 500, 4,500 of 100, 5,000 of 50, drawn from
 // 200,000 users. scale divides it.
 func population(scale int) (guildOf []int, users int) {
@@ -133,7 +133,7 @@ func TestFigures(t *testing.T) {
 	}
 }
 
-// BenchmarkFigures prints figures of docs/benchmarks.md. Run it with -v and -benchtime 1x.
+// BenchmarkFigures prints what each operation on that population costs. Run it with -v and -benchtime 1x.
 func BenchmarkFigures(b *testing.B) {
 	p := populate(1)
 	c := p.c
