@@ -195,7 +195,8 @@ func (c *cluster) isUnexpected(p api.Problem) bool {
 	if p.Code == "worker_state_files" {
 		return slices.Contains(c.setup.flags, "--files")
 	}
-	return p.Code != "worker_crashing"
+	// These follow from the tests' own kills. A bot without a home node keeps its port where it has moved to.
+	return p.Code != "worker_crashing" && p.Code != "worker_port_moved"
 }
 
 // serving waits until the bot in testdata is ready, and the cluster gets all events that it asks for.
