@@ -123,7 +123,7 @@ func TestCommandsWithoutAnAnswerAreListed(t *testing.T) {
 		if notice, err := command.Answer(t.Context()); err != nil || notice.Content != deferral.Unanswered {
 			t.Errorf("the user sees %q: %v", notice.Content, err)
 		}
-		c.outputMatches("joe", `pay .*The bot didn't answer`, "errors")
+		c.outputMatches("joe", `pay .*The bot gave no answer`, "errors")
 
 		ids := c.Alive()
 		for _, id := range ids {
