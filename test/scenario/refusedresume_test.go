@@ -35,7 +35,7 @@ func TestRefusedMoveGoesBack(t *testing.T) {
 		}
 		c.Intact()
 		c.OneSessionEach()
-		c.statusMatches("robert", `refused to resume a session of bot \S+ on robert`)
+		c.statusMatches("robert", "refused to resume a session of bot simbot on robert")
 	})
 }
 

@@ -195,8 +195,10 @@ func (c *cluster) isUnexpected(p api.Problem) bool {
 	if p.Code == "worker_state_files" {
 		return slices.Contains(c.setup.flags, "--files")
 	}
-	// These follow from the tests' own kills. A bot without a home node keeps its port where it has moved to.
-	return p.Code != "worker_crashing" && p.Code != "worker_port_moved"
+	if p.Code == "worker_port_moved" { // a bot that was given a port takes it along when its node is killed
+		return !slices.Contains(c.setup.env, "PORT=8080")
+	}
+	return p.Code != "worker_crashing"
 }
 
 // serving waits until the bot in testdata is ready, and the cluster gets all events that it asks for.
