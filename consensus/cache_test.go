@@ -15,7 +15,7 @@ func TestCacheIsTransparent(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		bare, inner := raft.NewInmemStore(), raft.NewInmemStore()
 		limit := rapid.Int64Range(1, 4000).Draw(t, "limit")
-		sizes := newLogSizes(inner, 1<<40, 0, func() {})
+		sizes := newLogSizes(inner, 0, func() {})
 		sizes.opened(nil)
 		cache := newLogCache(sizes, limit)
 		next := rapid.Uint64Range(1, 5).Draw(t, "first")
@@ -45,6 +45,7 @@ func TestCacheIsTransparent(t *testing.T) {
 			}
 			compareStores(t, bare, cache, next)
 			checkSizes(t, bare, sizes)
+			checkBetween(t, bare, sizes, next)
 			checkBound(t, cache)
 		}
 	})
@@ -82,6 +83,22 @@ func checkSizes(t *rapid.T, bare raft.LogStore, s *logSizes) {
 	}
 }
 
+// checkBetween compares between with a count over the bare store, also for indexes that aren't in the log.
+func checkBetween(t *rapid.T, bare raft.LogStore, s *logSizes, next uint64) {
+	after := rapid.Uint64Range(0, next+1).Draw(t, "after")
+	last := rapid.Uint64Range(0, next+1).Draw(t, "last")
+	var want int64
+	for index := after + 1; index <= last; index++ {
+		var l raft.Log
+		if bare.GetLog(index, &l) == nil {
+			want += int64(len(l.Data)) + logOverhead
+		}
+	}
+	if got := s.between(after, last); got != want {
+		t.Fatalf("between(%d, %d) = %d, want %d", after, last, got, want)
+	}
+}
+
 func checkBound(t *rapid.T, c *logCache) {
 	var sum int64
 	for _, e := range c.logs {
@@ -110,15 +127,14 @@ func TestSizesAreReadAtTheStart(t *testing.T) {
 	t.Parallel()
 	inner := raft.NewInmemStore()
 	must(t, inner.StoreLogs(entries(5, 20)))
-	due := 0
-	s := newLogSizes(inner, 8*logOverhead, 0, func() { due++ })
+	s := newLogSizes(inner, 0, func() {})
 	var l raft.Log
 	for _, i := range append([]uint64{20}, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20) { // raft reads the last one first
 		must(t, s.GetLog(i, &l))
 	}
 	s.opened(nil)
-	if due != 1 {
-		t.Errorf("a log that is due at the start triggered %d snapshots", due)
+	if got := s.between(0, 20); got < 12*logOverhead {
+		t.Errorf("the twelve entries above the snapshot have %d bytes", got)
 	}
 	if got := s.trailing(3 * logOverhead); got != 3 {
 		t.Errorf("trailing = %d", got)

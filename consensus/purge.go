@@ -3,6 +3,7 @@ package consensus
 import (
 	"context"
 	"errors"
+	"math"
 	"time"
 
 	"github.com/botnode/botnode/internal/base/pause"
@@ -74,7 +75,7 @@ func (r *Raft) awaitFollowers(ctx context.Context, index uint64) {
 // purgeTo deletes the entries up to an index, and then removes from the disk what is left of them and of older
 // snapshots.
 func (r *Raft) purgeTo(index uint64) error {
-	if err := r.store.CheckRoom(r.sizes.above()); err != nil {
+	if err := r.store.CheckRoom(r.sizes.between(index, math.MaxUint64)); err != nil {
 		return err
 	}
 	first, err := r.logs.FirstIndex()

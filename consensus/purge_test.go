@@ -129,9 +129,11 @@ func TestPurgeWithoutRoom(t *testing.T) {
 		c := newCluster(t, 1, encrypted(t))
 		c.commit("a 1")
 		n := c.Leader()
-		n.sizes.setLimit(1 << 61) // or a snapshot would cover those bytes
-		n.sizes.notSnapshotted(1 << 60)
-		if err := n.purgeTo(n.AppliedIndex()); err == nil || !strings.Contains(err.Error(), "free up disk space") {
+		n.snapshots.limit.Store(1 << 61) // or a snapshot would cover the bytes that are added here
+		n.sizes.mu.Lock()
+		n.sizes.offsets[n.sizes.count()] += 1 << 60
+		n.sizes.mu.Unlock()
+		if err := n.purgeTo(n.AppliedIndex() - 1); err == nil || !strings.Contains(err.Error(), "free up disk space") {
 			t.Errorf("the purge ended with %v", err)
 		}
 		if first, err := n.store.Log.FirstIndex(); err != nil || first != 1 {

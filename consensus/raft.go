@@ -99,12 +99,12 @@ func (r *Raft) start() error {
 	applied := new(watermark)
 	guarded := &guardedLog{guard: g, inner: inner, stored: r.opts.Metrics.StoredLogs, applied: applied.load}
 	r.store.Follow(r.liveCommit)
-	r.sizes = newLogSizes(guarded, r.opts.SnapshotBytes, r.store.Waste(), r.snapshots.trigger)
+	r.sizes = newLogSizes(guarded, r.store.Waste(), r.snapshots.noteProgress)
 	r.parallel = &parallelLog{LogStore: r.sizes, needsFollower: r.needsFollower}
 	r.logs = newLogCache(tailLog{r.parallel, r.store.Snapshots.Newest}, r.opts.CacheBytes)
 	r.fsm = &machineFSM{
 		machine: r.opts.Machine, applied: applied, newest: r.store.Snapshots.Newest,
-		fatal: r.fatal, running: func() bool { return r.live.Load() != nil }, worked: r.snapshots.noteApplied,
+		fatal: r.fatal, running: func() bool { return r.live.Load() != nil }, worked: r.snapshots.noteProgress,
 	}
 	addrs := &addresses{self: r.opts.ID, addr: r.opts.Addr, resolve: r.opts.Resolve, servers: r.Servers}
 	r.wire = newWire(r.opts, r.hlog, addrs, r.replicating, r.follows, r.liveCommit)

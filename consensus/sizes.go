@@ -11,7 +11,7 @@ import (
 )
 
 // logSizes is a log store that tracks the size of each entry, since raft only counts entries. It knows how many bytes
-// were appended since the last snapshot, and how many entries make up the bytes that are to be kept behind a snapshot.
+// are above an index, and how many entries make up the bytes that are to be kept behind a snapshot.
 //
 // Entries from before the process's start are counted when raft reads them, which raft does for the entries above the
 // snapshot. For the entries below the snapshot, only the sizes of whole pieces of the log are known. Without these
@@ -24,27 +24,28 @@ type logSizes struct {
 	raft.LogStore
 	// waste is the extra charge for the first entry after a truncation.
 	waste int64
+	// grown is called after entries were stored; it must not block.
+	grown func()
 
 	mu sync.Mutex
-	// first is the index of sizes[0].
+	// first is the index of the first entry whose size is known.
 	first uint64
-	sizes []uint32
+	// offsets are running sums of the sizes: the entry first+i begins at offsets[i], and ends at offsets[i+1].
+	offsets []int64
 	// below lists the log pieces with entries below first, the lowest first.
 	below []store.Piece
-	// since is the number of bytes above the last snapshot.
-	since int64
-	// full is called when since reaches limit; it must not block.
-	limit int64
-	full  func()
 	// opening is true until raft runs.
 	opening bool
 	// truncated is true from a truncation until the next entry.
 	truncated bool
 }
 
-func newLogSizes(inner raft.LogStore, limit, waste int64, full func()) *logSizes {
-	return &logSizes{LogStore: inner, limit: limit, waste: waste, full: full, opening: true}
+func newLogSizes(inner raft.LogStore, waste int64, grown func()) *logSizes {
+	return &logSizes{LogStore: inner, waste: waste, grown: grown, offsets: []int64{0}, opening: true}
 }
+
+// count returns the number of entries whose sizes are known.
+func (s *logSizes) count() uint64 { return uint64(len(s.offsets)) - 1 }
 
 // GetLog reads one entry; while the node opens, it also notes its size.
 func (s *logSizes) GetLog(index uint64, out *raft.Log) error {
@@ -62,13 +63,9 @@ func (s *logSizes) GetLog(index uint64, out *raft.Log) error {
 // opened ends the opening phase. pieces are the log pieces that were full at that time.
 func (s *logSizes) opened(pieces []store.Piece) {
 	s.mu.Lock()
+	defer s.mu.Unlock()
 	s.opening = false
 	s.below = slices.DeleteFunc(pieces, func(p store.Piece) bool { return p.Max >= s.first })
-	over := s.since >= s.limit
-	s.mu.Unlock()
-	if over {
-		s.full()
-	}
 }
 
 // StoreLog stores one entry.
@@ -83,26 +80,21 @@ func (s *logSizes) StoreLogs(logs []*raft.Log) error {
 	for _, e := range logs {
 		s.note(e)
 	}
-	over := s.since >= s.limit
 	s.mu.Unlock()
-	if over {
-		s.full()
-	}
+	s.grown()
 	return nil
 }
 
 // note appends the size of e, and starts over if e doesn't follow the last entry. That happens because raft reads the
 // last entry first when it opens, and because an installed snapshot leaves a gap.
 func (s *logSizes) note(e *raft.Log) {
-	size := uint32(min(int64(len(e.Data)+logOverhead)+s.overhead(), 1<<31))
-	if next := s.first + uint64(len(s.sizes)); len(s.sizes) == 0 || e.Index != next {
+	size := int64(len(e.Data)+logOverhead) + s.overhead()
+	if next := s.first + s.count(); s.count() == 0 || e.Index != next {
 		s.first = e.Index
-		s.sizes = s.sizes[:0]
-		s.since = 0
+		s.offsets = s.offsets[:1]
 		s.below = nil
 	}
-	s.sizes = append(s.sizes, size)
-	s.since += int64(size)
+	s.offsets = append(s.offsets, s.offsets[s.count()]+size)
 }
 
 // overhead returns what the next entry is charged beside its own size.
@@ -122,14 +114,14 @@ func (s *logSizes) DeleteRange(lo, hi uint64) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.below = slices.DeleteFunc(s.below, func(p store.Piece) bool { return lo <= p.Max && hi >= p.Max })
-	end := s.first + uint64(len(s.sizes))
+	end := s.first + s.count()
 	switch {
 	case lo <= s.first && hi >= s.first: // a prefix
 		cut := min(hi+1, end) - s.first
-		s.sizes = append(s.sizes[:0], s.sizes[cut:]...)
+		s.offsets = append(s.offsets[:0], s.offsets[cut:]...)
 		s.first += cut
 	case lo > s.first && lo < end: // a suffix
-		s.sizes = s.sizes[:lo-s.first]
+		s.offsets = s.offsets[:lo-s.first+1]
 		s.truncated = true
 	}
 	return nil
@@ -145,54 +137,33 @@ func (s *logSizes) trailing(want int64) uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var sum int64
-	for n := range s.sizes {
+	count := s.count()
+	for n := range count {
 		if sum >= want {
-			return uint64(n)
+			return n
 		}
-		sum += int64(s.sizes[len(s.sizes)-1-n])
+		sum = s.offsets[count] - s.offsets[count-n-1]
 	}
 	for _, p := range slices.Backward(s.below) {
 		sum += p.Bytes
 		if sum >= want {
-			return s.first + uint64(len(s.sizes)) - p.Min
+			return s.first + count - p.Min
 		}
 	}
 	return keepAll
 }
 
-// above returns how many bytes are above the last snapshot.
-func (s *logSizes) above() int64 {
+// between returns the bytes of the known entries that are above the index after, up to and including the index last.
+func (s *logSizes) between(after, last uint64) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.since
+	return max(s.endOf(last)-s.endOf(after), 0)
 }
 
-// isFull reports whether the bytes above the last snapshot have reached the limit.
-func (s *logSizes) isFull() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.since >= s.limit
-}
-
-// snapshotted resets the count of bytes above the snapshot, and returns its previous value.
-func (s *logSizes) snapshotted() (covered int64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	covered = s.since
-	s.since = 0
-	return covered
-}
-
-// notSnapshotted undoes snapshotted after a failed snapshot.
-func (s *logSizes) notSnapshotted(covered int64) {
-	s.mu.Lock()
-	s.since += covered
-	s.mu.Unlock()
-}
-
-// setLimit sets after how many bytes the next snapshot is due.
-func (s *logSizes) setLimit(limit int64) {
-	s.mu.Lock()
-	s.limit = limit
-	s.mu.Unlock()
+// endOf returns the offset at which an entry ends. For an unknown entry it returns the nearest known offset.
+func (s *logSizes) endOf(index uint64) int64 {
+	if index < s.first {
+		return s.offsets[0]
+	}
+	return s.offsets[min(index-s.first+1, s.count())]
 }

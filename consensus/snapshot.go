@@ -21,8 +21,8 @@ type snapshotter struct {
 	due, slow chan struct{}
 	// effort is Options.Effort when the last snapshot began.
 	effort atomic.Int64
-	// lastSize is the size of the newest snapshot.
-	lastSize atomic.Int64
+	// lastSize is the size of the newest snapshot. limit is how many bytes of log above it call for the next one.
+	lastSize, limit atomic.Int64
 	// exclusive serializes snapshots, installations, purges and restores, so that each knows which snapshot is the
 	// newest.
 	exclusive pause.Mutex
@@ -32,11 +32,12 @@ func newSnapshotter(r *Raft) *snapshotter {
 	return &snapshotter{r: r, due: make(chan struct{}, 1), slow: make(chan struct{}, 1)}
 }
 
-// trigger is called on each append above the limit; it doesn't block.
-func (s *snapshotter) trigger() { notify(s.due) }
-
-// noteApplied is called after entries were applied; it doesn't block.
-func (s *snapshotter) noteApplied() {
+// noteProgress is called after entries were applied, and after entries were stored, since a leader may do these in
+// either order. It doesn't block.
+func (s *snapshotter) noteProgress() {
+	if s.isLarge() {
+		notify(s.due)
+	}
 	if s.isSlow() {
 		notify(s.slow)
 	}
@@ -72,6 +73,14 @@ func behindMembers(err error) bool {
 	return err != nil && strings.Contains(err.Error(), "cannot take snapshot now")
 }
 
+// uncovered returns how many bytes of log a snapshot would cover that the newest one doesn't. Only applied entries
+// count: a node that has just started has stored many entries, but a snapshot of its state would contain none of them.
+func (s *snapshotter) uncovered() int64 {
+	return s.r.sizes.between(s.r.store.Snapshots.Newest(), s.r.fsm.applied.load())
+}
+
+func (s *snapshotter) isLarge() bool { return s.uncovered() >= s.limit.Load() }
+
 func (s *snapshotter) isSlow() bool {
 	allowed := max(mostEffort, time.Duration(s.lastSize.Load())*effortPerSnapshotByte)
 	return time.Duration(s.r.opts.Effort()-s.effort.Load()) >= allowed
@@ -80,7 +89,7 @@ func (s *snapshotter) isSlow() bool {
 // scheduleNext sets when the next snapshot is due, from the size of the newest one.
 func (s *snapshotter) scheduleNext() {
 	s.lastSize.Store(s.r.lastSnapshot())
-	s.r.sizes.setLimit(s.r.snapshotAfter())
+	s.limit.Store(s.r.snapshotAfter())
 }
 
 func (s *snapshotter) start() { s.r.wg.Go(s.run) }
@@ -122,7 +131,7 @@ func (s *snapshotter) await(pause time.Duration) bool {
 				return true
 			}
 		case <-s.due:
-			if s.r.sizes.isFull() {
+			if s.isLarge() {
 				return true
 			}
 		case <-s.r.ctx.Done():
@@ -140,12 +149,9 @@ func (r *Raft) Snapshot(ctx context.Context) error {
 		if err := r.setTrailing(); err != nil {
 			return err
 		}
-		covered := r.sizes.snapshotted()
 		effort := r.opts.Effort()
 		err := r.raft.Snapshot().Error()
-		if err != nil && !errors.Is(err, raft.ErrNothingNewToSnapshot) {
-			r.sizes.notSnapshotted(covered) // else the retry would wait for as much new log again
-		} else {
+		if err == nil || errors.Is(err, raft.ErrNothingNewToSnapshot) {
 			r.snapshots.effort.Store(effort)
 		}
 		r.snapshots.scheduleNext()
@@ -163,7 +169,7 @@ const leastRest = 8 << 20
 
 // Rest takes a snapshot before a shutdown if that is quicker than replaying the log at the next start.
 func (r *Raft) Rest(ctx context.Context) error {
-	if r.sizes.above() < max(leastRest, r.snapshots.lastSize.Load()/8) {
+	if r.snapshots.uncovered() < max(leastRest, r.snapshots.lastSize.Load()/8) {
 		return nil
 	}
 	if err := r.Snapshot(ctx); err != nil && !errors.Is(err, ErrNothingToSnapshot) {

@@ -37,6 +37,30 @@ func TestSnapshotThatFailedStaysDue(t *testing.T) {
 	})
 }
 
+// A node that is killed before each snapshot is due has a long log above its last one. It must not forget that log when
+// it starts, or it would never take another snapshot, and each start would take longer than the one before.
+func TestLogFromBeforeAStartMakesASnapshotDue(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		const entryBytes, entriesPerSnapshot = 1 << 10, 8
+		dir := simtest.Dir(t)
+		leastLog := int64(1 << 40)
+		c := newCluster(t, 1, func(o *Options) {
+			o.leastLog = leastLog
+			onDisk(dir, nil)(o)
+		})
+		l := c.Leader()
+		for i := range 3 * entriesPerSnapshot {
+			c.propose(l, fmt.Sprintf("e%d %s", i, strings.Repeat("x", entryBytes)))
+		}
+		last := l.AppliedIndex()
+		c.Close(l)
+
+		leastLog = entriesPerSnapshot * entryBytes
+		l = c.Start(l.id)
+		wait.Until(t, "a snapshot of the old log", func() bool { return l.snapshotIndex()+entriesPerSnapshot > last })
+	})
+}
+
 // A few bytes of log can take long to apply, and no further entry may come after them.
 func TestSnapshotIsDueByEffort(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
@@ -185,9 +209,9 @@ func TestEntriesTakenBackLeaveFewFiles(t *testing.T) {
 	disk, err := store.Open(store.Options{Dir: dir, SegmentBytes: segment})
 	must(t, err)
 	defer func() { _ = disk.Close() }()
-	due := false
-	s := newLogSizes(disk.Log, 4*segment, disk.Waste(), func() { due = true })
+	s := newLogSizes(disk.Log, disk.Waste(), func() {})
 	s.opened(nil)
+	var snapshot uint64
 	first, next, most := uint64(1), uint64(1), 0
 	for range changes {
 		must(t, s.StoreLogs(entries(next, next+2)))
@@ -196,11 +220,10 @@ func TestEntriesTakenBackLeaveFewFiles(t *testing.T) {
 		files, err := filepath.Glob(filepath.Join(dir, "wal", "*.wal"))
 		must(t, err)
 		most = max(most, len(files))
-		if !due {
+		if s.between(snapshot, next-1) < 4*segment {
 			continue
 		}
-		due = false
-		s.snapshotted()
+		snapshot = next - 1
 		if keep := s.trailing(2 * segment); keep < next-first {
 			must(t, s.DeleteRange(first, next-1-keep))
 			first = next - keep
