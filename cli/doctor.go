@@ -117,10 +117,11 @@ func (d *doctor) examine(ctx context.Context, client *api.Client) error {
 			"the node runs version %s, but this command is version %s", orDash(st.Version), orDash(d.a.version))
 	}
 	for _, p := range st.Problems { // listed before the readiness, because problems explain it
-		d.fail(p.Code, p.Hint, "%s", p.Message)
+		d.fail(p.Code, p.Hint, "%s", withBotName(p.Message, &st))
 	}
 	for _, n := range st.Notes {
-		d.record(d.a.style.dim("note"), doctorCheck{Name: n.Code, OK: true, Message: n.Message, Hint: n.Hint})
+		message := string(withBotName(n.Message, &st))
+		d.record(d.a.style.dim("note"), doctorCheck{Name: n.Code, OK: true, Message: message, Hint: n.Hint})
 	}
 	missing, err := client.Ready(ctx)
 	switch {
@@ -133,10 +134,10 @@ func (d *doctor) examine(ctx context.Context, client *api.Client) error {
 	}
 	for _, b := range st.Bots {
 		if w := b.Worker; w != nil && w.State == api.WorkerActive {
-			d.ok("worker", "the worker of bot %s is active on %s", b.Name, visible(w.Where))
+			d.ok("worker", "the worker of %s is active on %s", visible(botTitle(&b)), visible(w.Where))
 		}
 		if w := b.Worker; w != nil && w.State == api.WorkerStopped {
-			d.ok("worker", "the worker of bot %s is stopped; %s", b.Name, hintResume)
+			d.ok("worker", "the worker of %s is stopped; %s", visible(botTitle(&b)), hintResume)
 		}
 	}
 	if st.Backups != nil {

@@ -77,6 +77,21 @@ func TestDoctorTellsOfLogs(t *testing.T) {
 	}
 }
 
+func TestDoctorCallsTheBotByItsNameAtDiscord(t *testing.T) {
+	mux := http.NewServeMux()
+	mux.Handle("/", answering(nil))
+	mux.Handle("/v1/status", answering(api.Status{
+		Schema: 1, ID: "joe",
+		Bots:     []api.Bot{{Name: DefaultBot, UserName: "Dice", Worker: &api.Worker{State: api.WorkerStopped}}},
+		Problems: []api.Problem{{Code: "backlog_full", Message: "bot default has stopped reading"}},
+		Notes:    []api.Problem{{Code: "recent_gap", Message: "bot default has missed events"}},
+	}))
+	_, out, _ := runAgainst(t, mux, "", "doctor")
+	if strings.Contains(out, "bot default") || strings.Count(out, "bot Dice") != 3 {
+		t.Errorf("doctor says\n%s", out)
+	}
+}
+
 func TestDoctorAsJSON(t *testing.T) {
 	serve := func(problems ...api.Problem) http.Handler {
 		mux := http.NewServeMux()

@@ -42,7 +42,7 @@ func TestStopAndResume(t *testing.T) {
 		b.during(b.endsAtStop(1), "stop --notice Later\x1b", 0, "the bot is stopped; `botnode resume`",
 			`notice "Later\\x1b"`, `the newest are kept, up to 1d00h or 128(\.0)? MiB`)
 		b.run("status --check", 0, "is stopped\n +stopped .* ago; `botnode resume`")
-		b.run("doctor", 0, "ok +the worker of bot default is stopped", "note the cluster has one node")
+		b.run("doctor", 0, "ok +the worker of bot simbot is stopped", "note the cluster has one node")
 		b.run("wait --for worker --timeout 1s", 1, "is stopped; `botnode resume`")
 		b.run("restart", 1, "bot default is stopped", "botnode resume")
 		b.run("config set retain_time=1d", 0)
