@@ -115,8 +115,8 @@ type drain struct {
 	hurried bool
 	// isLeaving means that the copy's supervisor or node is stopping, and has a deadline of its own.
 	isLeaving bool
-	// isGivenUp means that the copy's release is rolled back and its listeners hang, or that its node lacks
-	// Discord. It gets no new events then, and only a short time for those that it has.
+	// isGivenUp means that the copy's release is rolled back and its listeners hang, that it is blocked in a hurried
+	// restart, or that its node lacks Discord. It gets no new events then, and little or no time for those that it has.
 	isGivenUp bool
 }
 
@@ -128,6 +128,10 @@ func (l *lifecycle) drain() drain {
 	if cmp.Or(l.copy.family.parent, l.copy).life.lacksDiscord {
 		d.isGivenUp = true
 		d.timeout = min(d.timeout, drainWithoutDiscord)
+	}
+	if d.hurried && l.copy.IsBlocked() { // a restart is the only cure for an endless loop
+		d.isGivenUp = true
+		d.timeout = 0
 	}
 	if !l.copy.trial.isRolledBack {
 		return d

@@ -54,3 +54,29 @@ func TestBlockedProgramIsEndedOnlyIfThatHelps(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyARestartThatIsToldNotToWaitEndsABlockedProgramAtOnce(t *testing.T) {
+	for name, tc := range map[string]struct {
+		restart    fsm.RestartConsumer
+		blockedFor time.Duration
+		isEnded    bool
+	}{
+		"restart --now":                      {blockedFor: 2 * blockedAfter, isEnded: true},
+		"restart --now during a short block": {blockedFor: blockedAfter / 4},
+		"restart": {
+			restart: fsm.RestartConsumer{Wait: fsm.DefaultWait}, blockedFor: 2 * blockedAfter,
+		},
+	} {
+		r := newOutage(link.Settings{})
+		p := r.login(link.Message{}, 0)
+		r.say()
+		r.run(tc.blockedFor) // unlike pass, this reads nothing
+		tc.restart.ConsumerRef = rigWorker
+		tc.restart.Version = r.worker().Version + 1
+		r.apply(&tc.restart)
+		r.run(2 * time.Second)
+		if isEnded := !p.copy.runsEvents(); isEnded != tc.isEnded {
+			t.Errorf("%s: the program is ended: %t", name, isEnded)
+		}
+	}
+}
