@@ -129,7 +129,9 @@ func (l *lifecycle) drain() drain {
 		d.isGivenUp = true
 		d.timeout = min(d.timeout, drainWithoutDiscord)
 	}
-	if d.hurried && l.copy.IsBlocked() { // a restart is the only cure for an endless loop
+	// A restart is the only cure for an endless loop. But a hurried drain isn't always the owner's wish, so a slow
+	// synchronous call still gets the drain timeout, counted from the beginning of the block.
+	if d.hurried && l.copy.IsBlocked() && d.now-l.probe.sentAt >= d.timeout {
 		d.isGivenUp = true
 		d.timeout = 0
 	}

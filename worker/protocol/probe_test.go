@@ -56,18 +56,19 @@ func TestBlockedProgramIsEndedOnlyIfThatHelps(t *testing.T) {
 }
 
 func TestOnlyARestartThatIsToldNotToWaitEndsABlockedProgramAtOnce(t *testing.T) {
+	const drainTimeout = 30 * time.Second
 	for name, tc := range map[string]struct {
 		restart    fsm.RestartConsumer
 		blockedFor time.Duration
 		isEnded    bool
 	}{
-		"restart --now":                      {blockedFor: 2 * blockedAfter, isEnded: true},
-		"restart --now during a short block": {blockedFor: blockedAfter / 4},
+		"restart --now":                      {blockedFor: 2 * drainTimeout, isEnded: true},
+		"restart --now during a short block": {blockedFor: drainTimeout * 2 / 3},
 		"restart": {
-			restart: fsm.RestartConsumer{Wait: fsm.DefaultWait}, blockedFor: 2 * blockedAfter,
+			restart: fsm.RestartConsumer{Wait: fsm.DefaultWait}, blockedFor: 2 * drainTimeout,
 		},
 	} {
-		r := newOutage(link.Settings{})
+		r := newOutage(link.Settings{DrainTimeoutMS: drainTimeout.Milliseconds()})
 		p := r.login(link.Message{}, 0)
 		r.say()
 		r.run(tc.blockedFor) // unlike pass, this reads nothing
