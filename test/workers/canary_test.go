@@ -3,6 +3,7 @@
 package workers
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -17,7 +18,19 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-var canaryTime = flag.Duration("canary", 3*time.Second, "--worker-canary of the tests that deploy bad releases")
+var canaryFlag = flag.Duration("canary", 0, "--worker-canary of the tests that deploy bad releases; 0 for their own")
+
+// shortCanary is enough if the canary gets a dozen commands a second, or if its release crashes.
+const shortCanary = 3 * time.Second
+
+// canaryTime is the --worker-canary of TestCanary. In its long form a bad release fails only about once a second, and
+// three users have to meet that failure.
+func canaryTime() time.Duration {
+	if testing.Short() {
+		return cmp.Or(*canaryFlag, shortCanary)
+	}
+	return cmp.Or(*canaryFlag, 15*time.Second)
+}
 
 // closeGate makes the bot wait at a gate, until the function that it returns is called.
 func (s *site) closeGate(name string) (open func()) {
@@ -91,7 +104,7 @@ func (b *spreadBot) passesDespite(version string, beginTrouble func() (end func(
 	}
 	wait.Within(b.T, "the canary serves", 3*wait.Patience, hasSaid("it is the canary"))
 	end := beginTrouble()
-	wait.Within(b.T, "the next part follows", *canaryTime+2*wait.Patience, hasSaid(fmt.Sprintf("part %d: ", b.total-2)))
+	wait.Within(b.T, "the next part follows", canaryTime()+2*wait.Patience, hasSaid(fmt.Sprintf("part %d: ", b.total-2)))
 	end()
 	if code := b.exitCode(deploy); code != 0 {
 		b.T.Fatalf("%s: exit code %d:\n%s", version, code, deploy.Log())
@@ -105,7 +118,7 @@ func TestCanary(t *testing.T) {
 		total, perSecond = 2, 40
 	}
 	b := newSpreadBot(t, []string{"node", "shards.js"}, "manager", total, total,
-		fmt.Sprint("--worker-canary=", *canaryTime))
+		fmt.Sprint("--worker-canary=", canaryTime()))
 	messages := b.messages()
 	b.commands(perSecond, "work")
 	for _, c := range canaryCases {

@@ -48,7 +48,7 @@ func newForeignSharded(t *testing.T, isSpread bool) *foreignSharded {
 	o.IsStub = deferral.IsStub // a stub is deleted again, so it is no answer
 	p := &project{dir: t.TempDir(), cluster: newCluster(newSiteWith(t, o), setup{
 		command: strings.Fields(*foreignCommand), homes: true, env: strings.Fields(*foreignEnv),
-		flags: []string{acceptDeploys, fmt.Sprint("--worker-canary=", *canaryTime)},
+		flags: []string{acceptDeploys, fmt.Sprint("--worker-canary=", cmp.Or(*canaryFlag, shortCanary))},
 	})}
 	p.createTokens()
 	p.Must(os.CopyFS(p.dir, os.DirFS(*foreignDir)))
