@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/consensus/store"
+	"github.com/botnode/botnode/internal/testkit/goal"
 )
 
 // benchCluster starts three nodes with their log in a store, "" for memory.
@@ -25,12 +26,6 @@ func benchCluster(b *testing.B, kind store.Kind, commit time.Duration) *cluster 
 			o.Memory, o.Dir, o.LogStore = nil, dir, kind
 		}
 	})
-}
-
-// median returns the middle of some values.
-func median(of []float64) float64 {
-	slices.Sort(of)
-	return of[len(of)/2]
 }
 
 // BenchmarkLogStores compares the stores for the log on three nodes in one process, with entries of 1 KiB: how long one takes
@@ -52,7 +47,7 @@ func BenchmarkLogStores(b *testing.B) {
 					answered(b, leaders[kind].Propose(entry))
 					each = append(each, float64(time.Since(start).Microseconds()))
 				}
-				took[kind] = append(took[kind], median(each))
+				took[kind] = append(took[kind], goal.Median(each))
 				start := time.Now()
 				inFlight(b, leaders[kind], entry, many, flying)
 				rate[kind] = append(rate[kind], many/time.Since(start).Seconds())
@@ -60,11 +55,11 @@ func BenchmarkLogStores(b *testing.B) {
 		}
 	}
 	for _, kind := range store.Kinds {
-		b.ReportMetric(median(took[kind]), string(kind)+"-one-µs")
-		b.ReportMetric(median(rate[kind]), string(kind)+"-entries/s")
+		b.ReportMetric(goal.Median(took[kind]), string(kind)+"-one-µs")
+		b.ReportMetric(goal.Median(rate[kind]), string(kind)+"-entries/s")
 	}
-	b.ReportMetric(median(took[store.Bolt])/median(took[store.WAL]), "one-bolt/wal")
-	b.ReportMetric(median(rate[store.WAL])/median(rate[store.Bolt]), "entries-wal/bolt")
+	b.ReportMetric(goal.Median(took[store.Bolt])/goal.Median(took[store.WAL]), "one-bolt/wal")
+	b.ReportMetric(goal.Median(rate[store.WAL])/goal.Median(rate[store.Bolt]), "entries-wal/bolt")
 }
 
 func answered(b *testing.B, f *Future) {

@@ -67,15 +67,21 @@ func (s *State) anyAlertWebhook() bool {
 	return slices.ContainsFunc(sortedValues(s.bots), func(b *Bot) bool { return b.AlertWebhook.Rev > 0 })
 }
 
+func (u *SecretURL) encode(w *writer) {
+	w.uint(u.Rev)
+	w.string(u.URL)
+}
+
+func (u *SecretURL) decode(r *reader) { *u = SecretURL{Rev: r.uint(), URL: r.string()} }
+
 func (s *State) encodeAlertWebhooks(w *writer) {
 	for _, b := range sortedValues(s.bots) {
-		w.uint(b.AlertWebhook.Rev)
-		w.string(b.AlertWebhook.URL)
+		b.AlertWebhook.encode(w)
 	}
 }
 
 func (s *State) decodeAlertWebhooks(r *reader) {
 	for _, b := range sortedValues(s.bots) {
-		b.AlertWebhook = SecretURL{Rev: r.uint(), URL: r.string()}
+		b.AlertWebhook.decode(r)
 	}
 }

@@ -24,13 +24,12 @@ func (s *State) anyHeartbeat() bool {
 
 func (s *State) encodeHeartbeats(w *writer) {
 	for _, b := range sortedValues(s.bots) {
-		w.uint(b.Heartbeat.Rev)
-		w.string(b.Heartbeat.URL)
+		b.Heartbeat.encode(w)
 	}
 }
 
 func (s *State) decodeHeartbeats(r *reader) {
 	for _, b := range sortedValues(s.bots) {
-		b.Heartbeat = SecretURL{Rev: r.uint(), URL: r.string()}
+		b.Heartbeat.decode(r)
 	}
 }

@@ -95,16 +95,20 @@ func setting(info *debug.BuildInfo, key string) string {
 	return ""
 }
 
+// withoutCommit returns the part of a version by which a release's files are named.
+func withoutCommit(version string) string {
+	number, _, _ := strings.Cut(version, "+")
+	return number
+}
+
 // archiveName returns the name of a release's archive.
 func archiveName(version, arch string) string {
-	number, _, _ := strings.Cut(version, "+")
-	return "botnode_" + number + "_linux_" + arch + ".tar.gz"
+	return "botnode_" + withoutCommit(version) + "_linux_" + arch + ".tar.gz"
 }
 
 // npmPackageName returns the name of the release's file for npm that has the same binary.
 func npmPackageName(version, arch string) string {
-	number, _, _ := strings.Cut(version, "+")
-	return "botnode-linux-" + strings.Replace(arch, "amd64", "x64", 1) + "-" + number + ".tgz"
+	return "botnode-linux-" + strings.Replace(arch, "amd64", "x64", 1) + "-" + withoutCommit(version) + ".tgz"
 }
 
 // find looks for this program's version for a processor: at --binary; else it is this program itself, if static.

@@ -15,6 +15,7 @@ import (
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	testgoal "github.com/botnode/botnode/internal/testkit/goal"
 )
 
 // state is a state machine with a bot whose caches are full.
@@ -220,10 +221,7 @@ func snapshots(t *table, members int) error {
 func ms(d time.Duration) float64 { return float64(d.Microseconds()) / 1000 }
 
 // median returns the middle of some figures.
-func median[T cmp.Ordered](v []T) T {
-	v = slices.Sorted(slices.Values(v))
-	return v[len(v)/2]
-}
+func median[T cmp.Ordered](values []T) T { return testgoal.Median(values) }
 
 // written is what one snapshot took.
 type written struct {

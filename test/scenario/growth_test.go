@@ -3,12 +3,12 @@
 package scenario
 
 import (
-	"slices"
 	"strconv"
 	"testing"
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/goal"
 	"github.com/botnode/botnode/internal/testkit/testcluster"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
@@ -91,7 +91,8 @@ func TestGuildsAreServedWhileABotGrows(t *testing.T) {
 		t.Logf("FIGURE growth: the slowest answer in a window of %v: %s in the %d in which a shard has taken over "+
 			"its guilds; %s in the %d others",
 			window, spread(around), len(around), spread(others), len(others))
-		c.AtMost("the answer to a guild that changes shards", median(around), median(others)+100*time.Millisecond)
+		c.AtMost("the answer to a guild that changes shards",
+			goal.Median(around), goal.Median(others)+100*time.Millisecond)
 	})
 }
 
@@ -119,10 +120,6 @@ func (c *cluster) slowestAnswers(begun time.Time) (near, far []time.Duration) {
 		}
 	}
 	return near, far
-}
-
-func median(d []time.Duration) time.Duration {
-	return slices.Sorted(slices.Values(d))[len(d)/2]
 }
 
 // TestBotGrowsByItself: a bot gains a hundred guilds a minute and passes what Discord allows one

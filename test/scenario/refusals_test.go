@@ -17,6 +17,7 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/goal"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
@@ -221,7 +222,7 @@ func (r *refusalRun) judgeAnswers(refusedFrom time.Time) {
 	r.logLatency("before any guild refuses", before)
 	r.logLatency("while guilds refuse", during)
 	for kind := range before {
-		if usual, now := before.median(kind), during.median(kind); now > 2*usual {
+		if usual, now := goal.Median(before[kind]), goal.Median(during[kind]); now > 2*usual {
 			r.T.Errorf("%s: the median has grown from %v to %v", kind, usual, now)
 		}
 	}
@@ -230,10 +231,6 @@ func (r *refusalRun) judgeAnswers(refusedFrom time.Time) {
 // latencies are the times of answers by their kind. Kinds take different numbers of requests, so the median of all would
 // depend on their random mix.
 type latencies map[string][]time.Duration
-
-func (l latencies) median(kind string) time.Duration {
-	return slices.Sorted(slices.Values(l[kind]))[len(l[kind])/2]
-}
 
 func (r *refusalRun) logLatency(when string, l latencies) {
 	d := slices.Concat(slices.Collect(maps.Values(l))...)

@@ -4,6 +4,7 @@
 package goal
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -65,7 +66,7 @@ func TimesAtMost[Q Quantity](t T, what string, limit float64, samples, control [
 }
 
 // Median returns the middle value, or the greater of the two in the middle.
-func Median[Q Quantity](values []Q) Q { return slices.Sorted(slices.Values(values))[len(values)/2] }
+func Median[V cmp.Ordered](values []V) V { return slices.Sorted(slices.Values(values))[len(values)/2] }
 
 func newFigure[Q Quantity](what string, samples, control []Q) Figure {
 	f := Figure{What: what, Median: format(Median(samples))}
