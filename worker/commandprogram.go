@@ -13,9 +13,13 @@ import (
 	"github.com/botnode/botnode/internal/diagnostics/stack"
 )
 
-// outputTimeout bounds the wait for a program's last output after its end. A process that has left the program's
-// process group may hold the pipes open for ever.
-const outputTimeout = time.Second
+const (
+	// outputTimeout bounds the wait for a program's last output after its end. A process that has left the program's
+	// process group may hold the pipes open for ever.
+	outputTimeout = time.Second
+	// slowOutputTimeout bounds the further wait while a busy machine or a slow terminal is still taking that output.
+	slowOutputTimeout = 4 * time.Second
+)
 
 // commandProgram is the Program of the real operating system: the process of a command, and all processes that descend
 // from it.
@@ -109,7 +113,7 @@ func (p *commandProgram) Terminate(ctx context.Context) error {
 func (p *commandProgram) Kill(ctx context.Context) (Exit, error) {
 	p.tree.kill()
 	err := p.awaitExit(ctx, p.tree.waitKilled)
-	p.output.finish(outputTimeout)
+	p.output.finish(outputTimeout, slowOutputTimeout)
 	p.tree.release()
 	_ = os.RemoveAll(p.temp) // at worst the folder stays
 	if err != nil {

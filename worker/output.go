@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/botnode/botnode/internal/diagnostics/botlog"
@@ -51,18 +52,33 @@ var (
 // output reads what a copy prints, removes secrets from it, and passes it on line by line. It also keeps the last
 // lines, to say why the copy has ended. A copy that prints faster than the lines are taken has to wait.
 type output struct {
-	reads, writes [2]*os.File         // the ends of the pipes of stdout and stderr
-	hide          func(string) string // removes botnode's secrets from every line
-	hideCause     func(string) string // removes the program's own secrets from the kept lines; may be nil
-	everyLine     func(Line)          // is Place.Output
-	closed        chan struct{}       // closed when both pipes were read to their ends
-	lastLocation  string              // file:line of the error that is being printed; the reader of stderr owns it
-	tail          tail
+	reads        [2]readEnd          // of the pipes of stdout and stderr
+	writes       [2]*os.File         // their other ends
+	hide         func(string) string // removes botnode's secrets from every line
+	hideCause    func(string) string // removes the program's own secrets from the kept lines; may be nil
+	everyLine    func(Line)          // is Place.Output
+	closed       chan struct{}       // closed when both pipes were read to their ends
+	lastLocation string              // file:line of the error that is being printed; the reader of stderr owns it
+	tail         tail
 
 	mu      sync.Mutex // guards what follows
 	printed []string   // the newest lines of both streams
 	causes  []string   // the newest lines of stderr that may name the cause of a crash
 	causeAt time.Time  // when the last of them was printed
+}
+
+// readEnd is the end from which a pipe is read.
+type readEnd struct {
+	*os.File
+	isBusy atomic.Bool // its reader has got data, and hasn't come back for more
+}
+
+// Read implements io.Reader.
+func (r *readEnd) Read(buffer []byte) (int, error) {
+	r.isBusy.Store(false)
+	n, err := r.File.Read(buffer)
+	r.isBusy.Store(n > 0)
+	return n, err
 }
 
 // newOutput makes the pipes for the stdout and stderr of cmd. key is the copy's secret, which is hidden in each line.
@@ -71,7 +87,7 @@ func newOutput(cmd *exec.Cmd, key string, hide func(string) string) (*output, er
 	o := &output{closed: make(chan struct{}), hide: func(text string) string { return hide(hideKey(text)) }}
 	for i := range o.reads {
 		var err error
-		if o.reads[i], o.writes[i], err = os.Pipe(); err != nil {
+		if o.reads[i].File, o.writes[i], err = os.Pipe(); err != nil {
 			_ = o.discard() // discard also fails for the pipes that weren't made
 			return nil, err
 		}
@@ -95,7 +111,7 @@ func (o *output) read(pid int, to func(Line)) {
 	for i, stream := range []string{"stdout", "stderr"} {
 		_ = o.writes[i].Close() // the copy has its own descriptor for this end
 		wg.Go(func() {
-			scanLines(o.reads[i], func(raw string, truncated bool) {
+			scanLines(&o.reads[i], func(raw string, truncated bool) {
 				text := o.clean(raw, truncated)
 				line := Line{PID: pid, Stream: stream, Text: text}
 				if o.everyLine != nil {
@@ -201,13 +217,25 @@ func (o *output) lastErrors() string {
 	return strings.Join(o.causes, " | ")
 }
 
-// finish waits up to a time for the rest of the output, and closes the pipes.
-func (o *output) finish(within time.Duration) {
+// finish waits for the rest of the output, and closes the pipes. It waits for the time within, and then up to
+// withinIfBusy more while lines are still being passed on, since the last lines say why a copy has ended.
+func (o *output) finish(within, withinIfBusy time.Duration) {
+	isBusy := func() bool { return o.reads[0].isBusy.Load() || o.reads[1].isBusy.Load() }
+	hasEnded := o.awaitEnd(within)
+	for deadline := time.Now().Add(withinIfBusy); !hasEnded && isBusy() && time.Now().Before(deadline); {
+		hasEnded = o.awaitEnd(within)
+	}
+	for i := range o.reads {
+		_ = o.reads[i].Close()
+	}
+}
+
+// awaitEnd reports whether both pipes are read to their ends within a time.
+func (o *output) awaitEnd(within time.Duration) bool {
 	select {
 	case <-o.closed:
+		return true
 	case <-time.After(within):
-	}
-	for _, r := range o.reads {
-		_ = r.Close()
+		return false
 	}
 }
