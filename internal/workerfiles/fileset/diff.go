@@ -113,8 +113,9 @@ func (d *differ) literal(b []byte) {
 	for piece := range slices.Chunk(b, BlockSize) {
 		d.endCopy()
 		d.operation(opLiteral, int64(len(piece)))
-		if len(d.patch) >= BlockSize { // growing step by step would leave four times a full patch as garbage
-			d.patch = slices.Grow(d.patch, maxPatch-len(d.patch))
+		// Growing step by step would leave four times a full patch as garbage.
+		if len(d.patch) >= BlockSize && cap(d.patch) < maxPatch {
+			d.patch = append(make([]byte, 0, maxPatch), d.patch...)
 		}
 		d.patch = append(d.patch, piece...)
 	}
