@@ -112,7 +112,8 @@ func (x *botRun) awaitWithdrawal(firstRequest int) {
 	wait.Until(x.T, "the node has withdrawn its deferral", func() bool {
 		return slices.ContainsFunc(x.Sim.Ledger().RequestsFrom(firstRequest), func(r sim.Request) bool {
 			cameTooLate := r.Code == rest.CodeUnknownInteraction
-			return r.Method == http.MethodDelete || cameTooLate
+			tellsTheUser := r.Method == http.MethodPatch
+			return tellsTheUser || cameTooLate
 		})
 	})
 }

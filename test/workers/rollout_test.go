@@ -137,21 +137,26 @@ func TestRollbackOfASilentRelease(t *testing.T) {
 	}
 	const total, perSecond = 3, 10
 	b := newSpreadBot(t, []string{"node", "shards.js"}, "manager", total, total, "--worker-canary=1s")
-	timeOf := func(args ...string) time.Duration {
-		began := time.Now()
-		b.run(0, args...)
-		return time.Since(began).Round(100 * time.Millisecond)
-	}
-	restart := timeOf("restart", "--now")
 	b.deploy("silent", "--now")
 	commands := b.commands(perSecond, "work")
 	wait.Until(t, "commands have hung for 12 s", func() bool { return b.countCalls("command") > 12*perSecond })
-	rollback := timeOf("rollback")
-	b.servedInAllShards(commands)
-	t.Logf("FIGURE a restart took %v, and the rollback %v", restart, rollback)
-	if rollback > restart+6*time.Second {
-		t.Errorf("the rollback took %v, and a restart %v", rollback, restart)
+	silentCalls := slices.DeleteFunc(slices.Clone(b.calls.read()), func(c call) bool { return c.kind != "command" })
+	began := time.Now()
+	rollback := b.begin(b.living(), "rollback")
+	for _, c := range silentCalls {
+		wait.For(t, "a silent process ends", func() error { return ended(c.pid) })
 	}
+	endedAfter := time.Since(began).Round(100 * time.Millisecond)
+	if code := b.exitCode(rollback); code != 0 {
+		t.Fatalf("exit code %d:\n%s", code, rollback.Log())
+	}
+	t.Logf("FIGURE the silent processes ended after %v, and the rollback took %v",
+		endedAfter, time.Since(began).Round(100*time.Millisecond))
+	// The parts get 5 s, and all at the same time. How long their successors take to start depends on the machine.
+	if endedAfter > 8*time.Second {
+		t.Errorf("the silent processes ended only after %v", endedAfter)
+	}
+	b.servedInAllShards(commands)
 }
 
 // TestCallFailsAtAStopWithoutAPart stops the bot while a command waits for a part that is still starting.
