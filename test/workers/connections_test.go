@@ -19,7 +19,8 @@ func TestWorkerAnswersOnceWhenConnectionsToDiscordAreDropped(t *testing.T) {
 				t.Parallel()
 				c := newCluster(newSite(t, 4), setup{command: command, oneHost: true})
 				c.serving()
-				c.WaitReady() // a shard that is still moving would get a new connection
+				// The shards follow the worker, and one that is still moving would get a new connection.
+				c.WaitPlaced(map[string]int{c.host(): shards})
 				l := c.numbered(10, "echo")
 				l.served(time.Second)
 				dropped := time.Now()

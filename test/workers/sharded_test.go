@@ -451,6 +451,9 @@ func TestStartOutlastsTheBacklog(t *testing.T) {
 			})
 			wait.For(t, "the status says so", func() error { return x.node.says("is full, so new events", "status") })
 			s.Must(os.Remove(s.path("hold-loading.log")))
+			// Chatter that is still on its way could push a message of another guild out of the backlog.
+			x.writeIn(0, "!echo last.")
+			x.awaitMessage("echo last.")
 			x.pingAll()
 			if started := len(x.records("started")); started != 2 {
 				t.Errorf("%d processes were started", started)
