@@ -35,7 +35,7 @@ func (c *cluster) failsEverywhere(words string) {
 		check := c.CLI(id, "status", "--check")
 		c.Wants("status at "+id, check.Code, 1, check.Stdout, words)
 		doctor := c.CLI(id, "doctor")
-		c.Wants("doctor at "+id, doctor.Code, 1, doctor.Stdout, "FAIL bot default can't run "+words)
+		c.Wants("doctor at "+id, doctor.Code, 1, doctor.Stdout, "FAIL bot simbot can't run "+words)
 	}
 }
 
