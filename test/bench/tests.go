@@ -41,6 +41,7 @@ var measuringTests = []measuringTest{
 	workerTest("files", "^TestFilesOverhead$"),
 	workerTest("growth", "^TestGrownBot$"),
 	workerTest("deploy", "^TestDeployOfOneFileIsQuick$"),
+	workerTest("rollback", "^TestRollbackOfASilentRelease$"),
 	workerTest("spread", "^TestSpreadBot$/default/ShardingManager",
 		"-stops", "kill-part,kill-manager,kill-node,cut-node"),
 	workerTest("route", "^TestCallsAcrossShardsSurviveABrokenRoute$"),

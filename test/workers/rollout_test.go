@@ -11,6 +11,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/testkit/goal"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
@@ -137,6 +138,9 @@ func TestRollbackOfASilentRelease(t *testing.T) {
 	}
 	const total, perSecond = 3, 10
 	b := newSpreadBot(t, []string{"node", "shards.js"}, "manager", total, total, "--worker-canary=1s")
+	restartBegan := time.Now()
+	b.run(0, "restart", "--now")
+	restartTook := time.Since(restartBegan)
 	b.deploy("silent", "--now")
 	commands := b.commands(perSecond, "work")
 	wait.Until(t, "commands have hung for 12 s", func() bool { return b.countCalls("command") > 12*perSecond })
@@ -150,8 +154,8 @@ func TestRollbackOfASilentRelease(t *testing.T) {
 	if code := b.exitCode(rollback); code != 0 {
 		t.Fatalf("exit code %d:\n%s", code, rollback.Log())
 	}
-	t.Logf("FIGURE the silent processes ended after %v, and the rollback took %v",
-		endedAfter, time.Since(began).Round(100*time.Millisecond))
+	goal.AddsAtMost(t, "the rollback, against a restart", 6*time.Second,
+		[]time.Duration{time.Since(began)}, []time.Duration{restartTook})
 	// The parts get 5 s, and all at the same time. How long their successors take to start depends on the machine.
 	if endedAfter > 8*time.Second {
 		t.Errorf("the silent processes ended only after %v", endedAfter)

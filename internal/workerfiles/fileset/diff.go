@@ -113,7 +113,8 @@ func (d *differ) literal(b []byte) {
 	for piece := range slices.Chunk(b, BlockSize) {
 		d.endCopy()
 		d.operation(opLiteral, int64(len(piece)))
-		// Growing step by step would leave four times a full patch as garbage.
+		// Growing step by step would leave four times a full patch as garbage. Under the race detector,
+		// slices.Grow would allocate the patch twice.
 		if len(d.patch) >= BlockSize && cap(d.patch) < maxPatch {
 			d.patch = append(make([]byte, 0, maxPatch), d.patch...)
 		}
