@@ -89,6 +89,15 @@ type supervised struct {
 	downSince map[string]time.Time
 	deaths    int
 	mostDown  int // how many nodes were down at once
+	expired   int // how many commands have expired for lack of a majority
+}
+
+// runAloneIfLong keeps a long form apart from the other tests. A crashing process is silent while Go prints its stacks.
+// On a busy machine that takes seconds, in which its event runs again and its commands expire.
+func runAloneIfLong(t *testing.T) {
+	if testing.Short() {
+		t.Parallel()
+	}
 }
 
 func newSupervised(t *testing.T, nodes int) *supervised {
@@ -151,6 +160,17 @@ func (s *supervised) answers(command sim.ID) (texts []string) {
 	return texts
 }
 
+// dropExpired stops expecting an answer to the commands from before a time that got no first answer. Without a
+// majority, no node defers them.
+func (s *supervised) dropExpired(before time.Time) {
+	for _, record := range s.Sim.Ledger().Interactions() {
+		if !record.Acked && record.At.Before(before) {
+			s.innocents = slices.DeleteFunc(s.innocents, func(id sim.ID) bool { return id == record.ID })
+			s.expired++
+		}
+	}
+}
+
 func (s *supervised) innocentsAreDone() {
 	s.T.Helper()
 	defer func() {
@@ -165,8 +185,12 @@ func (s *supervised) innocentsAreDone() {
 			return wait.That(slices.Equal(s.answers(id), []string{"done"}), "its answers are %q", s.answers(id))
 		})
 	}
-	s.Counted("worked", len(s.innocents))
-	s.T.Logf("%d other commands, %d deaths, at most %d nodes down", len(s.innocents), s.deaths, s.mostDown)
+	// The handler of an expired command may have committed before the crash.
+	if worked := s.WaitCount("worked", len(s.innocents)); worked > len(s.innocents)+s.expired {
+		s.T.Errorf("/work has run %d times for %d answered and %d expired commands", worked, len(s.innocents), s.expired)
+	}
+	s.T.Logf("%d other commands, %d expired, %d deaths, at most %d nodes down",
+		len(s.innocents), s.expired, s.deaths, s.mostDown)
 }
 
 // listedCrashes waits until the list of errors counts so many crashes, and returns what `botnode errors ID` prints.
@@ -190,7 +214,7 @@ func (c *cluster) listedCrashes(want int) (printed string) {
 }
 
 func TestCommandThatCrashesItsProcess(t *testing.T) {
-	t.Parallel()
+	runAloneIfLong(t)
 	commands := []string{"at-once", "deferred", "returned", "fatal"}
 	sizes := []int{3, 1}
 	if testing.Short() {
@@ -232,7 +256,7 @@ func TestSeveralCrashingCommandsAtOnce(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a long form")
 	}
-	t.Parallel()
+	runAloneIfLong(t)
 	s := newSupervised(t, 3)
 	s.work()
 	uses := []sim.ID{s.use("deferred"), s.use("deferred"), s.use("deferred")}
@@ -250,23 +274,28 @@ func TestMessageThatCrashesItsProcess(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a long form")
 	}
-	t.Parallel()
+	runAloneIfLong(t)
 	for _, nodes := range []int{3, 5} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 			s := newSupervised(t, nodes)
 			s.work()
+			var majorityIsBackAt time.Time
 			for i, deaths := range []int{2, 3} {
 				s.Say(0, "!crash")
 				s.runUntil("the message is a dead letter", func() bool {
 					st, err := s.StatusAt("n0")
 					return err == nil && len(st.Bots) == 1 && st.Bots[0].DeadLetters == i+1
 				})
+				if i == 0 && s.mostDown > nodes/2 {
+					majorityIsBackAt = time.Now()
+				}
 				s.work()
 				if s.deaths > deaths {
 					t.Fatalf("%d deaths after %d messages, want at most %d", s.deaths, i+1, deaths)
 				}
 			}
 			s.listedCrashes(s.deaths)
+			s.dropExpired(majorityIsBackAt)
 			s.innocentsAreDone()
 		})
 	}
