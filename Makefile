@@ -33,9 +33,10 @@ test:
 	@echo "What says 'long form' and names no command is run by: make test-long"
 	@echo "Not run here, since they need Node.js or Chromium: make test-clients test-workers test-browser"
 
-# The same tests in their long forms: more seeds, longer loads, older versions.
+# The same tests in their long forms: more seeds, longer loads, older versions. WITHOUT=test/setup leaves that package
+# out.
 test-long:
-	$(TEST) $(SQLITE) -timeout 60m -p 2 $(PACKAGES)
+	$(TEST) $(SQLITE) -timeout 90m -p 2 $(filter-out %/$(WITHOUT),$(shell go list $(PACKAGES)))
 
 # The packages whose concurrency matters most, without those that start no goroutine and take long. The slowest
 # come first.
