@@ -17,7 +17,7 @@ import (
 func startExec(t *testing.T, script string, stdin *os.File) Program {
 	t.Helper()
 	cmd := exec.Command("sh", "-c", script)
-	cmd.Env = os.Environ()
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH")} // with a variable that matches lostInShell, there is no leader
 	cmd.Dir = t.TempDir()
 	if stdin != nil {
 		cmd.Stdin = stdin
