@@ -92,14 +92,6 @@ type supervised struct {
 	expired   int // how many commands have expired for lack of a majority
 }
 
-// runAloneIfLong keeps a long form apart from the other tests. A crashing process is silent while Go prints its stacks.
-// On a busy machine that takes seconds, in which its event runs again and its commands expire.
-func runAloneIfLong(t *testing.T) {
-	if testing.Short() {
-		t.Parallel()
-	}
-}
-
 func newSupervised(t *testing.T, nodes int) *supervised {
 	t.Helper()
 	c := newCluster(t, testcluster.Options(1))
@@ -160,8 +152,8 @@ func (s *supervised) answers(command sim.ID) (texts []string) {
 	return texts
 }
 
-// dropExpired stops expecting an answer to the commands from before a time that got no first answer. Without a
-// majority, no node defers them.
+// dropExpired removes from the innocents each command that was sent before a time and got no first answer. Without a
+// majority, no node defers a command.
 func (s *supervised) dropExpired(before time.Time) {
 	for _, record := range s.Sim.Ledger().Interactions() {
 		if !record.Acked && record.At.Before(before) {
@@ -213,11 +205,13 @@ func (c *cluster) listedCrashes(want int) (printed string) {
 	return printed
 }
 
+// The long forms of this test and the next two aren't parallel. A crashing process is silent while Go prints its
+// stacks. On a busy machine that takes seconds, in which its event runs again and its commands expire.
 func TestCommandThatCrashesItsProcess(t *testing.T) {
-	runAloneIfLong(t)
 	commands := []string{"at-once", "deferred", "returned", "fatal"}
 	sizes := []int{3, 1}
 	if testing.Short() {
+		t.Parallel()
 		commands = commands[:1]
 		sizes = sizes[:1]
 	}
@@ -256,7 +250,6 @@ func TestSeveralCrashingCommandsAtOnce(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a long form")
 	}
-	runAloneIfLong(t)
 	s := newSupervised(t, 3)
 	s.work()
 	uses := []sim.ID{s.use("deferred"), s.use("deferred"), s.use("deferred")}
@@ -274,7 +267,6 @@ func TestMessageThatCrashesItsProcess(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a long form")
 	}
-	runAloneIfLong(t)
 	for _, nodes := range []int{3, 5} {
 		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
 			s := newSupervised(t, nodes)
