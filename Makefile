@@ -34,9 +34,9 @@ test:
 	@echo "Not run here, since they need Node.js or Chromium: make test-clients test-workers test-browser"
 
 # The same tests in their long forms: more seeds, longer loads, older versions. WITHOUT=test/setup leaves that package
-# out.
+# out. With -e a broken package stays in the list, and so fails the run.
 test-long:
-	$(TEST) $(SQLITE) -timeout 90m -p 2 $(filter-out %/$(WITHOUT),$(shell go list $(PACKAGES)))
+	$(TEST) $(SQLITE) -timeout 90m -p 2 $(filter-out %/$(WITHOUT),$(shell go list -e $(PACKAGES)))
 
 # The packages whose concurrency matters most, without those that start no goroutine and take long. The slowest
 # come first.
