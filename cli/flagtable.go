@@ -61,8 +61,7 @@ var botFlags = []flagDef{
 			"or when a channel's slow mode would cause a long wait. " +
 			"If false, send every request, and wait for slow mode"},
 	{scope: scopeStart, name: "deployed-as", value: "NAME", def: "",
-		usage: "set by botnode setup for a bot in Go: the build's name, which the node shows as its version. " +
-			"A panic then prints one stack, and exits with 2"},
+		usage: "set by botnode setup for a bot in Go: the build's name, which the node shows as its version"},
 	{scope: scopeStart, name: "secret-env", value: "NAME,...", def: []string(nil),
 		usage: "environment variables of a bot in Go whose values are hidden in its errors and stories"},
 	{scope: scopeStart, name: "require-intents", def: false,

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -88,10 +87,6 @@ func (a *starter) command() *cobra.Command {
 			cfg, err := a.config(cmd.Flags())
 			if err != nil {
 				return err
-			}
-			if a.o.Host == nil && text(cmd.Flags(), "deployed-as") != "" {
-				// Such a service restarts after exit code 2 too. All goroutines' stacks would flood `botnode logs`.
-				debug.SetTraceback("single")
 			}
 			cfg.anchorPaths(workDir)
 			if err := cfg.readAcceptDeploys(cmd.Flags(), command); err != nil {

@@ -92,9 +92,10 @@ type supervised struct {
 	expired   int // how many commands have expired for lack of a majority
 }
 
-func newSupervised(t *testing.T, nodes int) *supervised {
+func newSupervised(t *testing.T, nodes int, env ...string) *supervised {
 	t.Helper()
 	c := newCluster(t, testcluster.Options(1))
+	c.Env = append(c.Env, env...)
 	c.Program.Bot = crashingBot
 	config := c.File("botnode.yaml", "app:\n  password: "+secretPassword+"\n")
 	c.Start("n0", "--bootstrap", "--config", config)
@@ -205,19 +206,27 @@ func (c *cluster) listedCrashes(want int) (printed string) {
 	return printed
 }
 
-// The long forms of this test and the next two aren't parallel. A crashing process is silent while Go prints its
-// stacks. On a busy machine that takes seconds, in which its event runs again and its commands expire.
+// The long forms of this test and the next two aren't parallel. A crashing process is silent while Go prints all its
+// stacks, and on a busy machine its event runs again meanwhile. With one stack, a busy machine must change nothing.
 func TestCommandThatCrashesItsProcess(t *testing.T) {
 	commands := []string{"at-once", "deferred", "returned", "fatal"}
-	sizes := []int{3, 1}
+	cases := []struct {
+		name  string
+		nodes int
+		env   []string
+	}{
+		{"3 nodes that print one stack", 3, []string{"GOTRACEBACK=single"}},
+		{"3 nodes", 3, nil},
+		{"1 node", 1, nil},
+	}
 	if testing.Short() {
 		t.Parallel()
 		commands = commands[:1]
-		sizes = sizes[:1]
+		cases = cases[:1]
 	}
-	for _, nodes := range sizes {
-		t.Run(fmt.Sprint(nodes, " nodes"), func(t *testing.T) {
-			s := newSupervised(t, nodes)
+	for _, c := range cases {
+		t.Run(c.name, func(t *testing.T) {
+			s := newSupervised(t, c.nodes, c.env...)
 			s.work()
 			for i, command := range commands {
 				id := s.use(command)

@@ -74,6 +74,17 @@ func TestCrashIsASignalWithoutACoreFile(t *testing.T) {
 	}
 }
 
+func TestOneStackOnRequest(t *testing.T) {
+	t.Parallel()
+	status, said := child(t, "CRASH=panic", "GOTRACEBACK=single")
+	if stacks := strings.Count(said, "\ngoroutine "); status.ExitStatus() != 2 || stacks != 1 {
+		t.Errorf("exit code %d after %d stacks, want 2 after one: %.300s", status.ExitStatus(), stacks, said)
+	}
+	if !strings.HasPrefix(said, "error <nil>, core files false") {
+		t.Errorf("%.100s", said)
+	}
+}
+
 func TestCoreFileOnRequest(t *testing.T) {
 	t.Parallel()
 	var limit syscall.Rlimit

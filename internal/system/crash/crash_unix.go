@@ -17,12 +17,17 @@ const coreFilter = "/proc/self/coredump_filter"
 // Abort makes a crash end the process by SIGABRT. Without it, a crashed Go program exits with code 2. botnode uses that
 // code for a wrong setting, so supervisors are configured not to restart after it.
 //
+// Go raises that signal only after it has printed the stacks of all goroutines, and the node is silent meanwhile. So
+// GOTRACEBACK=single keeps Go's default, for a supervisor that restarts after exit code 2 too.
+//
 // SIGABRT asks for a core dump, which would contain every secret, so Abort also turns core dumps off. To get a core
 // dump all the same, set GOTRACEBACK=crash and a core file size limit above 0.
 //
 // An error means that core dumps may still be written.
 func Abort() error {
-	debug.SetTraceback("crash")
+	if os.Getenv("GOTRACEBACK") != "single" {
+		debug.SetTraceback("crash")
+	}
 	var limit syscall.Rlimit
 	if err := syscall.Getrlimit(syscall.RLIMIT_CORE, &limit); err != nil {
 		return fmt.Errorf("can't get the core dump size limit: %w", err)
