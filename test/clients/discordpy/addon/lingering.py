@@ -68,6 +68,11 @@ async def timer():
     bot.loop.call_later(TICK, lambda: kept.append(asyncio.create_task(timer())))
 
 
+async def between_timers():
+    await bot.loop.create_future()  # stands for the job's work
+    bot.loop.call_later(TICK, lambda: kept.append(asyncio.create_task(between_timers())))
+
+
 async def apscheduler():
     from apscheduler.schedulers.asyncio import AsyncIOScheduler
     bot.scheduler = AsyncIOScheduler(timezone="UTC")
@@ -223,7 +228,10 @@ async def main():
     discord.utils.setup_logging()
     async with bot:
         kept.extend(asyncio.create_task(globals()[name]()) for name in sys.argv[2:])
-        await asyncio.gather(bot.start("token"), *(kept if "gathered" in sys.argv else ()))
+        if "gathered" in sys.argv:
+            await asyncio.gather(bot.start("token"), *kept)
+        else:  # a main that waits in gather counts as a job itself
+            await bot.start("token")
 
 
 asyncio.run(main())

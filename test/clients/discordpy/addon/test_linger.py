@@ -3,6 +3,7 @@
 import asyncio
 import importlib.util
 import socket
+import sys
 import time
 import unittest
 
@@ -18,11 +19,24 @@ class Linger(WithNode):
         for package in {"apscheduler", "flask", "uvicorn"} & set(ways):
             if not importlib.util.find_spec(package):
                 self.skipTest(f"no {package}")
-        with socket.create_server(("127.0.0.1", 0)) as free:
-            self.address = free.getsockname()
+        self.address = self.reserve_address()
         self.pos = 0
         await self.launch(HERE / "lingering.py", str(self.address[1]), *ways, **welcome)
         await self.loads()
+
+    def reserve_address(self):
+        """Returns an address at which the bot can listen, and that no other test gets while the bot's port is closed.
+
+        Only Linux lets a server share its address with a socket that is bound but doesn't listen.
+        """
+        reservation = socket.socket()
+        self.addCleanup(reservation.close)
+        reservation.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        reservation.bind(("127.0.0.1", 0))
+        address = reservation.getsockname()
+        if sys.platform != "linux":
+            reservation.close()
+        return address
 
     def has_reported_one_hazard(self):
         self.assertEqual([sorted(hazard) for hazard in self.node.hazards], [["op", "process", "why"]])
@@ -92,6 +106,10 @@ class Linger(WithNode):
                 await self.command("!release")
                 await self.prints("released")
                 self.assertNotIn("Traceback", self.stderr())
+
+    async def test_a_job_is_reported_between_two_of_its_timers(self):
+        await self.start("between_timers")
+        self.has_reported_one_hazard()
 
     async def test_a_process_pauses_beside_what_it_cannot_hold(self):
         await self.start("saver", "consumer")

@@ -17,6 +17,8 @@ from .program import is_program
 
 # The coroutines in which a server idles: asyncio's and uvicorn's.
 _SERVING = ("serve_forever", "main_loop")
+# The calls by which a job waits for its next run.
+_TIMERS = frozenset({"sleep", "sleep_until", "call_later", "call_at"})
 
 # The tasks that a pause is expected to hold.
 known: weakref.WeakSet[Any] = weakref.WeakSet()
@@ -29,8 +31,8 @@ def check(tasks: Iterable[Any]) -> None:
     """
     for task in list(tasks):
         if own := _own_codes(task):
-            may_sleep = any({"sleep", "sleep_until"} & set(code.co_names) for code in own)
-            if (task in known) or may_sleep or _rests(task):
+            may_set_timer = any(_TIMERS.intersection(code.co_names) for code in own)
+            if (task in known) or may_set_timer or _rests(task):
                 reports.hazard(f"runs the task {own[0].co_name}")
             known.add(task)
     if not all(by_event(timer._context) for timer in timers.own_timers()):
