@@ -62,7 +62,6 @@ func (b *builder) endGroup() {
 func (b *builder) copy(c Contents, from, to int64) {
 	// fits reports whether the source and the destination are both at the beginning of a unit that is copied whole.
 	fits := func(unit int64) bool { return from%unit == 0 && b.size%unit == 0 && to-from >= unit }
-	var buf []byte
 	for from < to {
 		source := c.block(int(from / BlockSize))
 		before := b.size
@@ -75,11 +74,22 @@ func (b *builder) copy(c Contents, from, to int64) {
 			b.size += BlockSize
 		default:
 			data := source.data.Value()[from%BlockSize:]
-			buf = append(buf[:0], data[:min(int64(len(data)), to-from)]...)
-			b.write(buf)
-			b.copied += int64(len(buf))
+			b.fillTail(data[:min(int64(len(data)), to-from)])
+			b.copied += b.size - before
 		}
 		from += b.size - before
+	}
+}
+
+// fillTail appends as many bytes as the unfinished block has room for. It needs no buffer, which a VACUUM would
+// allocate for each page that it has moved.
+func (b *builder) fillTail(data string) {
+	size := min(len(data), BlockSize-len(b.tail))
+	b.tail = append(b.tail, data[:size]...)
+	b.size += int64(size)
+	if len(b.tail) == BlockSize {
+		b.addBlock(b.blockOf(b.tail))
+		b.tail = b.tail[:0]
 	}
 }
 

@@ -131,6 +131,38 @@ func TestDiffLeavesLittleGarbage(t *testing.T) {
 	}
 }
 
+// A VACUUM moves each page, so its patches have a copy for each. Every node applies them.
+func TestApplyLeavesLittleGarbage(t *testing.T) {
+	const size, page = 16 << 20, 4096
+	data := noise(1, size)
+	base := setOf(map[string][]byte{"a": data})
+	var moved []byte
+	for each := range slices.Chunk(data, page) {
+		moved = append(moved, each[100:]...)
+	}
+	var patches [][]byte
+	for patch := range Diff(base, setOf(map[string][]byte{"a": moved})) {
+		patches = append(patches, patch)
+	}
+	runtime.GC() // or Apply would find the new blocks in memory
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	next := base
+	for _, patch := range patches {
+		var err error
+		if next, err = Apply(base, next, patch, anyRoom); err != nil {
+			t.Fatal(err)
+		}
+	}
+	runtime.ReadMemStats(&after)
+	if allocated := after.TotalAlloc - before.TotalAlloc; allocated > size*5/4 {
+		t.Errorf("a file of %d MiB has taken %d MiB", size>>20, allocated>>20)
+	}
+	if !bytes.Equal(next.Contents("a").Bytes(), moved) {
+		t.Error("the patches give other bytes")
+	}
+}
+
 func TestEqualBytesAreInMemoryOnce(t *testing.T) {
 	read := setOf(map[string][]byte{"f": noise(1, BlockSize)})
 	applied, _ := transfer(t, Set{}, read)
