@@ -141,8 +141,7 @@ func (n *anyNode) repeat(ctx context.Context, request nodeRequest) error {
 			n.reached = true
 			return nil
 		}
-		temporary := errs.ExitCode(err) == errs.ExitUnknown || errors.Is(err, errs.ErrNotInCluster)
-		if !n.reached || !temporary || ctx.Err() != nil {
+		if !n.reached || !isTemporary(err) || ctx.Err() != nil {
 			return err
 		}
 		if first {
@@ -155,4 +154,9 @@ func (n *anyNode) repeat(ctx context.Context, request nodeRequest) error {
 			return err
 		}
 	}
+}
+
+// isTemporary reports whether a request that failed with err may succeed later, or at another node.
+func isTemporary(err error) bool {
+	return errs.ExitCode(err) == errs.ExitUnknown || errors.Is(err, errs.ErrNotInCluster)
 }

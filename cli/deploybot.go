@@ -142,7 +142,11 @@ func (a *caller) checkProjectHere(ctx context.Context, c *api.Client) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	base, _ := c.Releases().Sums(ctx) // a cluster that takes no deploys has no id, and the command reports other errors
+	base, err := c.Releases().Sums(ctx)
+	if isTemporary(err) {
+		return err // the command's own request might succeed a moment later, unchecked
+	}
+	// After a lasting error there is no id: the cluster takes no deploys, or the command will report the error itself.
 	return refuseOtherProject(file, base.Project, "to change that bot, run the command outside of this folder")
 }
 

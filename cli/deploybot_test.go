@@ -96,3 +96,18 @@ func TestOtherChangesFromAnotherProjectAreRefused(t *testing.T) {
 		b.run("env set --no-restart A=1", 0, "at its next start")
 	})
 }
+
+func TestNothingIsChangedWhileTheProjectCannotBeChecked(t *testing.T) {
+	dir := t.TempDir()
+	writeInto(t, dir, project.FileName+"=id: secondbot\nhosts: [a]\n", ".env=A=1")
+	t.Chdir(dir)
+	node := http.NewServeMux()
+	node.Handle("/v1/releases/sums", failing(http.StatusServiceUnavailable, "no_quorum"))
+	node.Handle("/", failing(http.StatusConflict, "refused")) // what a command gets that goes on
+	for _, command := range []string{"files put .env", "env set A=1", "rollback"} {
+		code, _, errOut := runAgainst(t, node, "", strings.Fields(command)...)
+		if code != errs.ExitUnknown || !strings.Contains(errOut, "no_quorum") {
+			t.Errorf("%s: exit code %d: %s", command, code, errOut)
+		}
+	}
+}
