@@ -60,7 +60,11 @@ func grownBot(t *testing.T, mib, users int) {
 	if got := p.grown("count"); got != before {
 		t.Errorf("the restore has given %q, want %q", got, before)
 	}
-	p.measurePeak(t, "a VACUUM beside the saved files", func() { p.grown("vacuum", "2") })
+	p.measurePeak(t, "a VACUUM beside the saved files", func() {
+		// The worst case: the deletion is replicated first, so the nodes have its blocks beside those of the VACUUM.
+		p.grown("delete", "2")
+		p.grown("vacuum", "2")
+	})
 	want := p.grown("count")
 	p.measurePeak(t, "backup save", func() { p.OK(p.host(), "backup", "save", filepath.Join(t.TempDir(), "backup")) })
 	p.measureRestarts(t)

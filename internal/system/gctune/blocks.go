@@ -2,20 +2,22 @@ package gctune
 
 import (
 	"context"
+	"math"
 	"runtime"
 	"runtime/metrics"
 	"slices"
 )
 
 // ceiling returns the highest percentage for a live heap of which some bytes are blocks. Only the rest gets room to
-// grow, and the less, the more of the heap the blocks take.
+// grow, and the less, the more of the heap the blocks take. The result may be below least, since that share of many
+// blocks would be more than the whole rest.
 func ceiling(live, blocks uint64) int {
 	if blocks < slack || live == 0 { // any program has a few objects of that size
 		return most
 	}
 	rest := float64(live - min(blocks, live))
-	room := max(uint64(rest*rest/float64(live)), 2*slack)
-	return min(max(int(most*room/live), least), most)
+	room := max(rest*rest/float64(live), slack)
+	return min(int(math.Ceil(most*room/float64(live))), most)
 }
 
 // bytesInBlocks returns the bytes of the heap's objects that have about the given size.

@@ -21,7 +21,7 @@ const (
 	// idle is how much free memory a quiet program may keep, in percent of the memory in use. A
 	// burst leaves more, which the runtime returns only after further collections, minutes apart.
 	idle = 15
-	// least and most bound the setting, in percent of the live heap; most is Go's default.
+	// least and most bound the setting for a heap without blocks, in percent of the live heap; most is Go's default.
 	least, most = 10, 100
 	// slack is how much free memory isn't worth a collection, however small the heap is.
 	slack = 16 << 20

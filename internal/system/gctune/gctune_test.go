@@ -48,6 +48,25 @@ func TestSmallHeapsKeepSomeSlack(t *testing.T) {
 	}
 }
 
+func TestCeiling(t *testing.T) {
+	for _, tt := range []struct {
+		what               string
+		liveMiB, blocksMiB uint64
+		want               int
+	}{
+		{"before the first collection", 0, 100, most},
+		{"a few objects of a block's size", 1000, 8, most},
+		{"large caches beside a few files", 1000, 20, 97},
+		{"as many files as caches", 400, 200, 25},
+		{"a VACUUM beside saved files", 400, 340, 4},
+		{"files alone", 2000, 2000, 1},
+	} {
+		if got := ceiling(tt.liveMiB<<20, tt.blocksMiB<<20); got != tt.want {
+			t.Errorf("%s: %d percent, want %d", tt.what, got, tt.want)
+		}
+	}
+}
+
 func TestReadTotals(t *testing.T) {
 	before := readTotals()
 	for range 50 {

@@ -21,9 +21,9 @@ def fill(db: sqlite3.Connection, journal: str, mib: int, users: int) -> None:
         (folder / f"{user}.json").write_text(json.dumps({"id": user}, separators=(",", ":")))
 
 
-def vacuum(db: sqlite3.Connection, remainder: int) -> None:
+def delete(db: sqlite3.Connection, remainder: int, then: str = "") -> None:
     """Deletes a tenth of the rows, all over the database."""
-    db.executescript(f"DELETE FROM entries WHERE id % 10 = {remainder}; VACUUM")
+    db.executescript(f"DELETE FROM entries WHERE id % 10 = {remainder}; {then}")
     os._exit(0)  # a close would remove the WAL, which a running bot keeps
 
 
@@ -36,8 +36,10 @@ def count(db: sqlite3.Connection) -> None:
 connection = sqlite3.connect("data/bot.db")
 if sys.argv[1] == "fill":
     fill(connection, sys.argv[2], int(sys.argv[3]), int(sys.argv[4]))
+elif sys.argv[1] == "delete":
+    delete(connection, int(sys.argv[2]))
 elif sys.argv[1] == "vacuum":
-    vacuum(connection, int(sys.argv[2]))
+    delete(connection, int(sys.argv[2]), then="VACUUM")
 else:
     count(connection)
 connection.close()
