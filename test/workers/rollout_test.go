@@ -123,10 +123,23 @@ func TestPartsShareOneWait(t *testing.T) {
 	wait.Until(t, "each part's collector is in use", func() bool { return b.countCalls("collected") >= total })
 	began := time.Now()
 	said := b.deploy("second", "--wait", limit.String())
-	took := time.Since(began)
-	t.Logf("FIGURE the deploy took %v, with a limit of %v", took.Round(time.Second), limit)
-	if waits := strings.Count(said, "waiting for a quiet moment"); waits != 1 || took < limit || took > 2*limit {
-		t.Errorf("%d parts have waited, and the deploy took %v:\n%s", waits, took, said)
+	goal.AtMost(t, "a deploy of three parts that waits for 20 s", 2*limit, []time.Duration{time.Since(began)}, nil)
+	if waits := strings.Count(said, "waiting for a quiet moment"); waits != 1 {
+		t.Errorf("%d parts have waited:\n%s", waits, said)
+	}
+	starts := slices.DeleteFunc(slices.Clone(b.calls.read()), func(c call) bool {
+		return c.kind != "started" || c.at.Before(began)
+	})
+	if len(starts) != total {
+		t.Fatalf("the deploy has started %d processes, want %d", len(starts), total)
+	}
+	previous := began
+	for i, start := range starts {
+		gap := start.at.Sub(previous)
+		if hasWaited := gap >= limit; hasWaited != (i == 0) {
+			t.Errorf("start %d has followed after %v, but only the first should wait for %v", i+1, gap, limit)
+		}
+		previous = start.at
 	}
 }
 
@@ -185,7 +198,9 @@ func TestCallFailsAtAStopWithoutAPart(t *testing.T) {
 			if took := time.Since(began); took > 10*time.Second {
 				t.Errorf("the stop took %v", took)
 			}
-			b.Must(b.says("one of its other processes is gone", "errors"))
+			wait.For(t, "the list of errors has the call", func() error {
+				return b.says("one of its other processes is gone", "errors")
+			})
 		})
 	}
 }
