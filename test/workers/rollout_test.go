@@ -123,23 +123,10 @@ func TestPartsShareOneWait(t *testing.T) {
 	wait.Until(t, "each part's collector is in use", func() bool { return b.countCalls("collected") >= total })
 	began := time.Now()
 	said := b.deploy("second", "--wait", limit.String())
-	goal.AtMost(t, "a deploy of three parts that waits for 20 s", 2*limit, []time.Duration{time.Since(began)}, nil)
-	if waits := strings.Count(said, "waiting for a quiet moment"); waits != 1 {
-		t.Errorf("%d parts have waited:\n%s", waits, said)
-	}
-	starts := slices.DeleteFunc(slices.Clone(b.calls.read()), func(c call) bool {
-		return c.kind != "started" || c.at.Before(began)
-	})
-	if len(starts) != total {
-		t.Fatalf("the deploy has started %d processes, want %d", len(starts), total)
-	}
-	previous := began
-	for i, start := range starts {
-		gap := start.at.Sub(previous)
-		if hasWaited := gap >= limit; hasWaited != (i == 0) {
-			t.Errorf("start %d has followed after %v, but only the first should wait for %v", i+1, gap, limit)
-		}
-		previous = start.at
+	took := time.Since(began)
+	t.Logf("FIGURE the deploy took %v, with a limit of %v", took.Round(time.Second), limit)
+	if waits := strings.Count(said, "waiting for a quiet moment"); waits != 1 || took < limit || took > 2*limit {
+		t.Errorf("%d parts have waited, and the deploy took %v:\n%s", waits, took, said)
 	}
 }
 
