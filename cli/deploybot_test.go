@@ -103,7 +103,7 @@ func TestNothingIsChangedWhileTheProjectCannotBeChecked(t *testing.T) {
 	t.Chdir(dir)
 	node := http.NewServeMux()
 	node.Handle("/v1/releases/sums", failing(http.StatusServiceUnavailable, "no_quorum"))
-	node.Handle("/", failing(http.StatusConflict, "refused")) // what a command gets that goes on
+	node.Handle("/", failing(http.StatusConflict, "refused")) // a command that goes on exits with 1
 	for _, command := range []string{"files put .env", "env set A=1", "rollback"} {
 		code, _, errOut := runAgainst(t, node, "", strings.Fields(command)...)
 		if code != errs.ExitUnknown || !strings.Contains(errOut, "no_quorum") {

@@ -9,8 +9,8 @@ import (
 )
 
 // ceiling returns the highest percentage for a live heap of which some bytes are blocks. Only the rest gets room to
-// grow, and the less, the more of the heap the blocks take. The result may be below least, since that share of many
-// blocks would be more than the whole rest.
+// grow, and the less, the more of the heap the blocks take. The constant least doesn't apply here: with gigabytes of
+// blocks, it would keep hundreds of megabytes free.
 func ceiling(live, blocks uint64) int {
 	if blocks < slack || live == 0 { // any program has a few objects of that size
 		return most
