@@ -2,6 +2,7 @@ package forward
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"sync"
@@ -106,6 +107,81 @@ func TestAReadThatWaitsForACutOffLeaderAsksItsSuccessor(t *testing.T) {
 		}
 		if value, _ := follower.state.read(); err != nil || value != "a" {
 			t.Errorf("read %q, %v; want a", value, err)
+		}
+	})
+}
+
+func TestNoReadFailsAtAChangeOfLeader(t *testing.T) {
+	for name, change := range map[string]func(*cluster){
+		"transfer": func(c *cluster) {
+			if err := c.Leader().TransferLeadership(c.Context(), ""); err != nil {
+				c.t.Fatal(err)
+			}
+		},
+		"kill": func(c *cluster) { c.Kill(c.Leader(), true) },
+	} {
+		simtest.Sub(t, name, func(t *testing.T) {
+			c := newCluster(t, 3, 0)
+			c.Break(nil, nil, memnet.Link{Delay: 5 * time.Millisecond})
+			first := c.Leader()
+			written, _, err := first.Propose(encode([][]byte{[]byte("a 1")})).Result()
+			if err != nil {
+				t.Fatal(err)
+			}
+			starting, stopStarting := context.WithCancel(t.Context())
+			var wg sync.WaitGroup
+			defer wg.Wait()
+			defer stopStarting()
+			var reads atomic.Int64
+			for _, n := range c.Live() {
+				if name == "kill" && n == first {
+					continue
+				}
+				p := c.proposer(n, nil)
+				wait.Until(t, "a leader is known", func() bool { return n.Leader().Known })
+				read := func() {
+					if index, err := p.LinearizableIndex(t.Context()); err != nil || index < written {
+						t.Errorf("%s: index %d, %v; want at least %d", n.ID(), index, err, written)
+					}
+					reads.Add(1)
+				}
+				// The reads overlap, so that one begins at each moment of the change.
+				wg.Go(func() { pause.Every(starting, 2*time.Millisecond, func(time.Time) { wg.Go(read) }) })
+			}
+			wait.Until(t, "reads succeed", func() bool { return reads.Load() > 20 })
+			change(c)
+			if c.Leader() == first {
+				t.Fatal("the leader hasn't changed")
+			}
+			before := reads.Load()
+			wait.Until(t, "more reads succeed", func() bool { return reads.Load() > before+100 })
+		})
+	}
+}
+
+func TestAReadWaitsOnlyForAnElectionThatHasJustBegun(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		const hold = time.Second
+		c := newCluster(t, 3, 0)
+		n := c.Leader()
+		p := c.proposer(n, func(o *Options) { o.HoldTimeout = hold })
+		if _, err := p.LinearizableIndex(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		c.Partition(n)
+		wait.Until(t, "no leader is known", func() bool { return !n.Leader().Known })
+		timeToFail := func() time.Duration {
+			began := time.Now()
+			if _, err := p.LinearizableIndex(t.Context()); !errors.Is(err, consensus.ErrNoLeader) {
+				t.Errorf("got %v, want %v", err, consensus.ErrNoLeader)
+			}
+			return time.Since(began)
+		}
+		if took := timeToFail(); took < hold/2 || took > hold+retryMax {
+			t.Errorf("the first read failed after %v, want about %v", took, hold)
+		}
+		if took := timeToFail(); took > 0 {
+			t.Errorf("the second read failed after %v, want at once", took)
 		}
 	})
 }

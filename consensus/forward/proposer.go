@@ -41,7 +41,7 @@ type Options struct {
 	BatchComes func() bool
 	// CallTimeout bounds one batch (default 5 s, plus time for the bytes in flight); then its outcome is unknown.
 	CallTimeout time.Duration
-	// HoldTimeout is how long a command waits for a leader to be known (default 1 s), before it fails with
+	// HoldTimeout is how long a command or a read waits for a leader to be known (default 1 s), before it fails with
 	// consensus.ErrNoLeader.
 	HoldTimeout time.Duration
 	// Logger defaults to a silent one.

@@ -2,37 +2,56 @@ package forward
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/botnode/botnode/consensus"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // LinearizableIndex asks the leader for an index that covers every entry committed before the call. Once this node has
 // applied that index, its state is up to date. The method works on every node.
 //
-// A leader that was cut off never answers. So if another leader is elected meanwhile, that one is asked instead.
+// A read outlasts a change of leader, as a write does: after a failure it is repeated for up to HoldTimeout. If this
+// node has been without a leader for longer than that, the read fails at once.
 func (p *Proposer) LinearizableIndex(ctx context.Context) (uint64, error) {
-	for {
+	var giveUpAt time.Time
+	for wait := retryMin; ; wait = min(2*wait, retryMax) {
 		leader, term := p.leaders.current(p.o.Raft)
-		switch {
-		case !leader.Known:
-			return 0, consensus.ErrNoLeader
-		case leader.ID == p.o.Raft.ID():
-			return p.o.Raft.LinearizableIndex(ctx)
-		}
-		answer, err := p.askForIndex(ctx, term, leader)
-		if err == nil {
-			index, _, err := decodeOutcome(answer)
+		index, err := p.indexOf(ctx, term, leader)
+		if err == nil || errors.Is(err, consensus.ErrShutdown) || !p.leaders.knownWithin(p.o.HoldTimeout) {
 			return index, err
 		}
-		if term.Err() == nil || ctx.Err() != nil {
-			return 0, fmt.Errorf("can't get the latest commit index from leader %s: %w", leader.ID, err)
+		hasSuccessor := leader.Known && term.Err() != nil
+		if giveUpAt.IsZero() || hasSuccessor {
+			giveUpAt = time.Now().Add(p.o.HoldTimeout)
+		}
+		if time.Now().After(giveUpAt) || pause.For(ctx, wait) != nil {
+			return 0, err
 		}
 	}
 }
 
-// askForIndex calls the leader, and gives up when ctx or the leader's term ends.
+// indexOf asks one leader, which may be this node, for a linearizable index.
+func (p *Proposer) indexOf(ctx, term context.Context, leader consensus.Leader) (uint64, error) {
+	switch {
+	case !leader.Known:
+		return 0, consensus.ErrNoLeader
+	case leader.ID == p.o.Raft.ID():
+		return p.o.Raft.LinearizableIndex(ctx)
+	}
+	answer, err := p.askForIndex(ctx, term, leader)
+	if err != nil {
+		return 0, fmt.Errorf("can't get the latest commit index from leader %s: %w", leader.ID, err)
+	}
+	index, _, err := decodeOutcome(answer)
+	return index, err
+}
+
+// askForIndex calls the leader. It gives up when ctx or the leader's term ends, since a leader that was cut off never
+// answers.
 func (p *Proposer) askForIndex(ctx, term context.Context, leader consensus.Leader) ([]byte, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -46,6 +65,8 @@ type leaderWatch struct {
 	last    consensus.Leader
 	term    context.Context
 	endTerm context.CancelFunc
+	// lostAt is when the last leader was found to be gone. It is zero while a leader is known.
+	lostAt time.Time
 }
 
 // current returns the leader, and a context that ends when a later call finds another leader or term. The context
@@ -62,5 +83,17 @@ func (w *leaderWatch) current(r *consensus.Raft) (consensus.Leader, context.Cont
 		w.last = leader
 		w.term, w.endTerm = context.WithCancel(context.Background())
 	}
+	if leader.Known {
+		w.lostAt = time.Time{}
+	} else if w.lostAt.IsZero() {
+		w.lostAt = time.Now()
+	}
 	return leader, w.term
+}
+
+// knownWithin reports whether a leader is known, or was known at most d ago.
+func (w *leaderWatch) knownWithin(d time.Duration) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.last.Known && (w.lostAt.IsZero() || time.Since(w.lostAt) < d)
 }
