@@ -186,6 +186,23 @@ func TestAReadWaitsOnlyForAnElectionThatHasJustBegun(t *testing.T) {
 	})
 }
 
+func TestAReadOnAClosedNodeFailsAtOnce(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		c := newCluster(t, 3, 0)
+		n := c.Leader()
+		p := c.proposer(n, nil)
+		if _, err := p.LinearizableIndex(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		_ = p.Close()
+		c.Close(n)
+		began := time.Now()
+		if _, err := p.LinearizableIndex(t.Context()); err == nil || time.Since(began) > 0 {
+			t.Errorf("got %v after %v, want an error at once", err, time.Since(began))
+		}
+	})
+}
+
 // progress waits for n more operations.
 func (c *cluster) progress(h *history, n int) {
 	c.t.Helper()

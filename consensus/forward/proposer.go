@@ -135,6 +135,12 @@ func (p *Proposer) Close() error {
 	return nil
 }
 
+func (p *Proposer) isClosed() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.closed
+}
+
 // Submit queues a command, and blocks while the queue is full. done is called exactly once. All
 // callbacks share one goroutine, in the order of the outcomes, so done must not block for long. cmd
 // must not be changed.

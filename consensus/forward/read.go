@@ -2,7 +2,6 @@ package forward
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -14,14 +13,14 @@ import (
 // LinearizableIndex asks the leader for an index that covers every entry committed before the call. Once this node has
 // applied that index, its state is up to date. The method works on every node.
 //
-// A read outlasts a change of leader, as a write does: after a failure it is repeated for up to HoldTimeout. If this
-// node has been without a leader for longer than that, the read fails at once.
+// A read outlasts a change of leader, as a write does: new attempts begin for up to HoldTimeout after a failure. If
+// this node has been without a leader for longer than that, the read fails at once.
 func (p *Proposer) LinearizableIndex(ctx context.Context) (uint64, error) {
 	var giveUpAt time.Time
 	for wait := retryMin; ; wait = min(2*wait, retryMax) {
 		leader, term := p.leaders.current(p.o.Raft)
 		index, err := p.indexOf(ctx, term, leader)
-		if err == nil || errors.Is(err, consensus.ErrShutdown) || !p.leaders.knownWithin(p.o.HoldTimeout) {
+		if err == nil || p.isClosed() || !p.leaders.knownWithin(p.o.HoldTimeout) {
 			return index, err
 		}
 		hasSuccessor := leader.Known && term.Err() != nil
