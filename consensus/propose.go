@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // Future is the outcome of a proposal, now or later.
@@ -80,8 +82,9 @@ type proposals struct {
 	raft    *raft.Raft
 	metrics Metrics
 
-	// order is held while an entry is handed to raft, so that entries are appended in the order of calls.
-	order sync.Mutex
+	// order is held while an entry is handed to raft, so that entries are appended in the order of calls. Its holder
+	// waits while raft's queue is full.
+	order pause.Mutex
 	// gathered holds the shared entries that wait for the timer gather. The mutex order guards it.
 	gathered []proposal
 	gather   *time.Timer

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/consensus"
+	"github.com/botnode/botnode/internal/base/pause"
 )
 
 // Acceptor receives, on the leader, the entries of other nodes' proposers. It proposes each node's entries in the order
@@ -35,7 +36,7 @@ const acceptTimeout = 30 * time.Second
 //
 // Invariant: held has only entries of the current stream, and all are above next.
 type sender struct {
-	mu      sync.Mutex
+	mu      pause.Mutex // held while an entry is proposed, which waits if raft's queue is full
 	session uint64
 	stream  uint64
 	next    uint64
@@ -51,8 +52,9 @@ type heldEntry struct {
 	shared bool
 }
 
-// Handle answers a request of the node from, whose id is authenticated. It doesn't block. reply is called exactly once,
-// at any time, on any goroutine. Handle keeps a part of req, so the caller must not reuse it.
+// Handle answers a request of the node from, whose id is authenticated. It blocks only while raft's queue is full.
+// reply is called exactly once, at any time, on any goroutine. Handle keeps a part of req, so the caller must not reuse
+// it.
 func (a *Acceptor) Handle(from string, req []byte, reply func([]byte, error)) {
 	if len(req) == 0 {
 		reply(nil, errForward)

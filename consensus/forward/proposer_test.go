@@ -264,6 +264,26 @@ func TestAcceptorHoldsBackAndRefuses(t *testing.T) {
 	}
 }
 
+// Proposing waits while raft's queue is full, and the sender's next entry may come over a new connection meanwhile.
+// With a sync.Mutex the virtual clock would stand still, and the test would hang.
+func TestAnEntryWaitsUntilThePreviousOneIsProposed(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		s := newSender()
+		began, hasRoom := make(chan struct{}), time.After(time.Second)
+		var proposed []string
+		go s.accept(position{1, 1, 0}, heldEntry{}, func(heldEntry) {
+			close(began)
+			<-hasRoom
+			proposed = append(proposed, "first")
+		})
+		<-began
+		s.accept(position{1, 1, 1}, heldEntry{}, func(heldEntry) { proposed = append(proposed, "second") })
+		if got := strings.Join(proposed, " "); got != "first second" {
+			t.Errorf("proposed %s", got)
+		}
+	})
+}
+
 func FuzzDecodeForwarded(f *testing.F) {
 	f.Add(encodeEntry(position{1, 2, 3}, []byte("entry"))[1:])
 	f.Add(encodeOutcome(7, []byte("res"), nil))
