@@ -68,7 +68,7 @@ func (c *community) problemsOfMissing(e *communityEvent, later []communityEvent)
 	supersedes := func(next communityEvent) bool {
 		return next.sent.from.Before(waiting.to) && next.supersedes(e, waited)
 	}
-	if !c.r.o.replaysAll && w.mayHaveBeenAway(waiting) && slices.ContainsFunc(later, supersedes) {
+	if !c.r.o.replaysAll && c.mayHaveBeenAway(waiting) && slices.ContainsFunc(later, supersedes) {
 		if !c.r.mayLoseNode(waiting) { // nothing else explains it
 			c.r.did("supersede")
 			c.r.o.logf("%7.1fs  %s is superseded", c.r.since(e.sent.to), e.job())
@@ -108,12 +108,32 @@ func (e *communityEvent) supersedes(older *communityEvent, waited time.Duration)
 
 // mayHaveBeenAway reports whether an event may have waited for a process to start or to be resumed, or behind the
 // backlog of such a time.
-func (w *workerBooks) mayHaveBeenAway(waiting span) bool {
+func (c *community) mayHaveBeenAway(waiting span) bool {
+	w := c.r.worker
 	waiting.from = waiting.from.Add(-answerLimit)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	hasStarted := func(s *workerStart) bool { return waiting.meets(span{s.launched, s.at}) }
+	hasStarted := func(s *workerStart) bool { return waiting.meets(span{s.launched, c.whenDelivered(s.at)}) }
 	return slices.ContainsFunc(w.starts, hasStarted) || w.r.mayLoseNode(waiting)
+}
+
+// whenDelivered returns when the nodes got an event that was sent at a time. If Discord had an outage then, that is at
+// the shard's next RESUME. So the backlog of a process that starts in an outage may come long after its start.
+func (c *community) whenDelivered(sent time.Time) time.Time {
+	c.r.mu.Lock()
+	wasInOutage := slices.ContainsFunc(c.r.records, func(x record) bool {
+		return x.kind.name == "dc-outage" && span{x.begun, x.end.Add(discordRest)}.meets(span{sent, sent})
+	})
+	c.r.mu.Unlock()
+	if !wasInOutage {
+		return sent
+	}
+	for _, resume := range c.r.cluster.Sim.Ledger().Resumes() {
+		if resume.Shard[0] == int64(c.shard) && resume.Result == "ok" && resume.At.After(sent) {
+			return resume.At
+		}
+	}
+	return sent
 }
 
 // cachesAreTrue compares the guild in the living processes with Discord's.
