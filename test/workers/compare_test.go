@@ -44,6 +44,26 @@ func TestNoWorseThanAPlainSupervisor(t *testing.T) {
 	})
 }
 
+// discord.js closes a connection if a heartbeat is due before it has read the answer to the last one. With Discord it
+// then resumes its session, and the process goes on.
+func TestProcessOutlivesAnUnreadHeartbeatAnswer(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long form: the program is blocked for 45 s")
+	}
+	useRateLimits(t)
+	harm := func(x *botRun) int {
+		x.write("!unacknowledged")
+		wait.Within(x.T, "the event loop runs again", 3*wait.Patience, func() error {
+			return wait.That(len(x.records("unblocked")) > 0, "not yet")
+		})
+		x.ping("second")
+		x.ping("third")
+		return len(x.records("started"))
+	}
+	line := strings.Join(withProgram(discordJS.command(t), "kinds"), " ")
+	compareHarm(t, kind{name: "unacknowledged", harm: harm, counts: "processes"}, line, "none")
+}
+
 func compareHarm(t *testing.T, k kind, line, how string) {
 	t.Parallel()
 	command := strings.Fields(line)

@@ -210,6 +210,23 @@ func TestEnds(t *testing.T) {
 	}
 }
 
+func TestEndAfterAClosedConnectionSaysWhoStoppedTheProcess(t *testing.T) {
+	for exitsAfter, want := range map[time.Duration]string{
+		linksWait:                 "exit status 1",
+		linksWait + 2*ownExitWait: "exit status 1 (botnode stopped the process, since its gateway connection had closed)",
+	} {
+		r := newRig()
+		c := r.serve()
+		c.connections.streams[0].Close()
+		r.run(exitsAfter)
+		r.exit(c)
+		r.run(0)
+		if why := r.worker().Why; !strings.HasSuffix(why, want) {
+			t.Errorf("an exit after %v has the reason %q", exitsAfter, why)
+		}
+	}
+}
+
 func TestBackoffDoubles(t *testing.T) {
 	r := newRig()
 	for i, wait := range []int64{250, 500, 1000, 2000, 4000, 8000, 16_000, 30_000, 30_000} {

@@ -238,6 +238,9 @@ func (l *lifecycle) reportExit() *Call {
 func (l *lifecycle) explainEnd() string {
 	s := &l.shutdown
 	exit := &l.processes.exit
+	if s.why == whyDisconnected && l.processes.toldToStop && exit.description != "" {
+		return exit.description + " (botnode stopped the process, since its gateway connection had closed)"
+	}
 	if s.cause == causeDisconnected {
 		return cmp.Or(exit.description, s.why)
 	}

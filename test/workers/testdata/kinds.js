@@ -78,6 +78,14 @@ const commands = {
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 70_000);
     await m.channel.send('done');
   },
+  // Blocks for over an interval of heartbeats, while the answer to one is still unread.
+  async unacknowledged() {
+    await client.ws._ws.strategy.shards.first().heartbeat(true);
+    setImmediate(() => {
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 45_000);
+      record('unblocked');
+    });
+  },
   oversized() {
     client.user.setActivity('a'.repeat(5000));
     setTimeout(record, 500, 'sent');

@@ -174,6 +174,18 @@ function watchMemberRequests(members) {
 }
 
 /**
+ * Keeps a shard from closing its connection when a heartbeat is due and the answer to the last one is still unread,
+ * as it is in a blocked or overloaded program. A worker has no session to resume, so it would be restarted. The check
+ * isn't needed, since the process ends anyway when its link to the node does.
+ * @param {any} shard a WebSocketShard of @discordjs/ws; undefined if it runs in another thread
+ */
+function ignoreLateHeartbeatAnswers(shard) {
+  const heartbeat = shard?.constructor.prototype.heartbeat;
+  const isRequested = true; // the library makes no check before a heartbeat that the gateway has requested
+  if (heartbeat) shard.heartbeat = () => heartbeat.call(shard, isRequested);
+}
+
+/**
  * Puts a Feed between each client and its connections.
  * @param {any} library the exports of discord.js
  * @param {() => import('./link.cjs').Welcome} welcome returns the node's settings, once the link to it is open
@@ -192,6 +204,8 @@ function hookGateway({ Client, Collector, GuildMemberManager, WebSocketManager: 
     // IDENTIFY late if the cluster first has to reconnect with new intents, so there is no timeout.
     connections.options.buildIdentifyThrottler = () => ({ waitForIdentify: async () => {} });
     connections.options.readyTimeout = null;
+    connections.on('hello', (/** @type {{ shardId: number }} */ { shardId }) =>
+      ignoreLateHeartbeatAnswers(connections.strategy?.shards?.get(shardId)));
     exposeEmitHook(this.client);
     const feed = new Feed(this.client, welcome());
     feeds.set(this, feed);

@@ -41,6 +41,7 @@ const WANTED = {
   ],
   'a standby may start its work early': ['shard in Client', 'Events.ShardReady', 'Events.ClientReady'],
   'listeners may see later changes of their arguments': ['Base._patch', 'Message.channel'],
+  'a blocked program may be restarted': ['shards in SimpleShardingStrategy'],
   'a logout may count as a crash': ['destroyed in WebSocketManager'],
   'a listener that waits for a user may run again': [
     'InteractionCreate in InteractionCollector',
