@@ -146,11 +146,17 @@ func (w *workerBooks) judgeInterruption(job string, run *listenerRun) {
 	}
 	w.r.result.interrupted++
 	lifetime := span{run.began, run.start.life().to}
-	hadShortDrain := w.r.wasBlocked(run.start.Dir, lifetime)
-	if !run.start.mayHaveCrashed() && !w.r.mayInterruptWorker(lifetime) && !hadShortDrain {
+	if !w.mayBeCutShort(run, lifetime.to) {
 		w.r.violate("the worker's run of %s from %.1fs was cut short at %.1fs, though nothing has crashed",
 			job, w.r.since(lifetime.from), w.r.since(lifetime.to))
 	}
+}
+
+// mayBeCutShort reports whether a crash, or a fault of its node, may have ended a run before a time. A process whose
+// node has lost Discord gets only a short drain.
+func (w *workerBooks) mayBeCutShort(run *listenerRun, before time.Time) bool {
+	during := span{run.began, before}
+	return run.start.mayHaveCrashed() || w.r.mayInterruptWorker(during) || w.r.wasBlocked(run.start.Dir, during)
 }
 
 // judgeCount checks that the status counts each event that was interrupted, or lost before it began.

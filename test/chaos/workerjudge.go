@@ -153,7 +153,7 @@ func (w *workerBooks) judgeRuns(job string, runs []*listenerRun) {
 		if earlier.start == run.start {
 			w.r.violate("one process of the worker has run %s twice", job)
 		}
-		if !earlier.start.mayHaveCrashed() && !w.r.mayInterruptWorker(span{earlier.began, run.began}) {
+		if !w.mayBeCutShort(earlier, run.began) {
 			w.r.violate("the worker has run %s at %.1fs and again at %.1fs, though nothing has crashed",
 				job, w.r.since(earlier.began), w.r.since(run.began))
 		}
