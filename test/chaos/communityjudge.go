@@ -118,22 +118,25 @@ func (c *community) mayHaveBeenAway(waiting span) bool {
 }
 
 // whenDelivered returns when the nodes got an event that was sent at a time. If Discord had an outage then, that is at
-// the shard's next RESUME. So the backlog of a process that starts in an outage may come long after its start.
+// the shard's first RESUME after it. So a process that starts in an outage may get its backlog much later.
 func (c *community) whenDelivered(sent time.Time) time.Time {
 	c.r.mu.Lock()
-	wasInOutage := slices.ContainsFunc(c.r.records, func(x record) bool {
-		return x.kind.name == "dc-outage" && span{x.begun, x.end.Add(discordRest)}.meets(span{sent, sent})
-	})
+	records := slices.Clone(c.r.records)
 	c.r.mu.Unlock()
-	if !wasInOutage {
-		return sent
-	}
-	for _, resume := range c.r.cluster.Sim.Ledger().Resumes() {
-		if resume.Shard[0] == int64(c.shard) && resume.Result == "ok" && resume.At.After(sent) {
-			return resume.At
+	resumes := c.r.cluster.Sim.Ledger().Resumes()
+	delivered := sent
+	for _, x := range records {
+		if x.kind.name != "dc-outage" || x.begun.After(sent) {
+			continue
+		}
+		first := slices.IndexFunc(resumes, func(resume sim.Resume) bool {
+			return resume.Shard[0] == int64(c.shard) && resume.At.After(x.begun)
+		})
+		if first >= 0 && resumes[first].Result == "ok" && resumes[first].At.After(delivered) {
+			delivered = resumes[first].At
 		}
 	}
-	return sent
+	return delivered
 }
 
 // cachesAreTrue compares the guild in the living processes with Discord's.

@@ -156,7 +156,9 @@ func (w *workerBooks) judgeInterruption(job string, run *listenerRun) {
 // node has lost Discord gets only a short drain.
 func (w *workerBooks) mayBeCutShort(run *listenerRun, before time.Time) bool {
 	during := span{run.began, before}
-	return run.start.mayHaveCrashed() || w.r.mayInterruptWorker(during) || w.r.wasBlocked(run.start.Dir, during)
+	hasSucceeded := !run.ended.IsZero() && run.err == nil
+	hadShortDrain := !hasSucceeded && w.r.wasBlocked(run.start.Dir, during)
+	return run.start.mayHaveCrashed() || w.r.mayInterruptWorker(during) || hadShortDrain
 }
 
 // judgeCount checks that the status counts each event that was interrupted, or lost before it began.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/diagnostics/errpattern"
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
 	"github.com/botnode/botnode/worker/link"
 )
@@ -212,16 +213,16 @@ func TestEnds(t *testing.T) {
 
 func TestEndAfterAClosedConnectionSaysWhoStoppedTheProcess(t *testing.T) {
 	for exitsAfter, want := range map[time.Duration]string{
-		linksWait:                 "exit status 1",
-		linksWait + 2*ownExitWait: "exit status 1 (botnode stopped the process, since its gateway connection had closed)",
+		linksWait:                 ": signal: terminated [output]",
+		linksWait + 2*ownExitWait: ": " + whyDisconnected + ", so botnode told it to stop: signal: terminated [output]",
 	} {
 		r := newRig()
 		c := r.serve()
 		c.connections.streams[0].Close()
 		r.run(exitsAfter)
-		r.exit(c)
+		r.supervisor.Handle(link.Message{Op: link.OpEnded, Copy: c.ID, Why: "signal: terminated: its last line"})
 		r.run(0)
-		if why := r.worker().Why; !strings.HasSuffix(why, want) {
+		if why := errpattern.WithoutOutput(r.worker().Why, "[output]"); why != want {
 			t.Errorf("an exit after %v has the reason %q", exitsAfter, why)
 		}
 	}

@@ -239,7 +239,8 @@ func (l *lifecycle) explainEnd() string {
 	s := &l.shutdown
 	exit := &l.processes.exit
 	if s.why == whyDisconnected && l.processes.toldToStop && exit.description != "" {
-		return exit.description + " (botnode stopped the process, since its gateway connection had closed)"
+		// The cause comes first, since the program's last lines end the description, and are cut off for some readers.
+		return s.why + ", so botnode told it to stop: " + exit.description
 	}
 	if s.cause == causeDisconnected {
 		return cmp.Or(exit.description, s.why)
