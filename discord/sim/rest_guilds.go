@@ -28,14 +28,21 @@ func guildRoutes() []route {
 }
 
 func getGuild(c *call) reply {
-	return c.inGuild(func(g *guild) reply {
-		r := g.object()
-		if c.flag("with_counts") {
-			r = splice(r, "approximate_member_count", raw(strconv.Itoa(g.members.count())))
-			r = splice(r, "approximate_presence_count", raw(strconv.Itoa(len(g.presences))))
-		}
-		return ok(r)
-	})
+	return c.inGuild(func(g *guild) reply { return ok(c.withCounts(g, g.object())) })
+}
+
+// withCounts adds a guild's counts to its object r, if the request asks for them.
+func (c *call) withCounts(g *guild, r raw) raw {
+	if !c.flag("with_counts") {
+		return r
+	}
+	return g.counted(r)
+}
+
+// counted adds the guild's counts to its object r.
+func (g *guild) counted(r raw) raw {
+	r = splice(r, "approximate_member_count", raw(strconv.Itoa(g.members.count())))
+	return splice(r, "approximate_presence_count", raw(strconv.Itoa(len(g.presences))))
 }
 
 func editGuild(c *call) reply {

@@ -1,7 +1,9 @@
 package sim
 
 import (
+	"maps"
 	"net/http"
+	"slices"
 	"time"
 )
 
@@ -63,24 +65,30 @@ func getUser(c *call) reply {
 	return unknown(10013, "User")
 }
 
+// listOwnGuilds pages by guild id (resources/user.mdx, "Get Current User Guilds").
 func listOwnGuilds(c *call) reply {
 	w := c.srv.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	after := ParseID(c.r.URL.Query().Get("after"))
-	limit := c.limit(200, 200)
-	out := []obj{}
-	for _, g := range w.guilds {
-		if w.byID[g.id] == nil || g.id <= after || len(out) >= limit {
-			continue
-		}
-		o := decode(g.base)
-		out = append(out, obj{
-			"id": g.id, "name": o["name"], "icon": nil, "banner": nil, "owner": false,
-			"permissions": g.rightsOf(BotID).granted, "features": []any{},
-		})
+	before := ParseID(c.r.URL.Query().Get("before"))
+	ids := slices.DeleteFunc(slices.Sorted(maps.Keys(w.byID)), func(id ID) bool {
+		tooLate := before != 0 && id >= before
+		return id <= after || tooLate
+	})
+	n := min(len(ids), c.limit(200, 200))
+	if pagesBackwards := before != 0 && after == 0; pagesBackwards {
+		ids = ids[len(ids)-n:]
 	}
-	return ok(out)
+	out := []raw{}
+	for _, id := range ids[:n] {
+		g := w.byID[id]
+		o := pickFields(decode(g.base), "id", "name", "icon", "banner", "features")
+		o["owner"] = false
+		o["permissions"] = g.rightsOf(BotID).granted
+		out = append(out, c.withCounts(g, encode(o)))
+	}
+	return ok(joinArray(out))
 }
 
 func leaveGuild(c *call) reply {
