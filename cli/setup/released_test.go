@@ -5,24 +5,68 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 )
 
 // TestReleasedHostIsRead: what a release's setup has left on a host is read whole, and gives the node the variables
-// that it had. test/released/write-project has written the files.
+// that it had. test/released/write-project and write-go-project have written the files.
 func TestReleasedHostIsRead(t *testing.T) {
-	folders, err := filepath.Glob("../../test/released/testdata/*/project/host")
-	if err != nil || len(folders) == 0 {
-		t.Fatalf("no release has a host: %v", err)
-	}
-	for _, folder := range folders {
-		commit := filepath.Base(filepath.Join(folder, "../.."))
-		t.Run(commit, func(t *testing.T) { releasedHostIsRead(t, folder, commit) })
+	for kind, check := range map[string]recordCheck{"project": checkWorkersRecord, "go-project": checkGoRecord} {
+		folders, err := filepath.Glob("../../test/released/testdata/*/" + kind + "/host")
+		if err != nil || len(folders) == 0 {
+			t.Fatalf("no release has a host in %s: %v", kind, err)
+		}
+		for _, folder := range folders {
+			commit := filepath.Base(filepath.Join(folder, "../.."))
+			t.Run(commit+"/"+kind, func(t *testing.T) { check(t, releasedHostIsRead(t, folder), commit) })
+		}
 	}
 }
 
-func releasedHostIsRead(t *testing.T, folder, commit string) {
+// recordCheck compares a record with what a script has had the setup of a commit write.
+type recordCheck func(t *testing.T, got *record, commit string)
+
+func checkWorkersRecord(t *testing.T, got *record, commit string) {
+	t.Helper()
+	if !strings.Contains(got.Version, "+"+commit) || got.Committed.IsZero() {
+		t.Errorf("the record has the version %q, committed at %s", got.Version, got.Committed)
+	}
+	want := &record{
+		Bot: "released", ID: "a", Addr: "10.177.0.2", Listen: "10.177.0.2", Command: []string{"python3", "bot.py"},
+		Settings: map[string]string{"BOTNODE_DISCORD_API": "http://10.177.0.1:7400/api/v10", "ODD": `a "b" \c`},
+		Version:  got.Version, Committed: got.Committed,
+	}
+	if commit != "fdcbf547" { // later releases give a new cluster daily backups
+		want.Settings["BOTNODE_BACKUP_DAILY"] = "true"
+	}
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("the record is\n%+v, want\n%+v", got, want)
+	}
+}
+
+func checkGoRecord(t *testing.T, got *record, _ string) {
+	t.Helper()
+	g := got.Go
+	if g == nil || g.Previous == nil {
+		t.Fatalf("the record lacks its two builds: %+v", g)
+	}
+	if g.Serial != 2 || got.Version != g.Build.Name || g.sum() == "" || g.Build.isSameCode(*g.Previous) {
+		t.Errorf("the version is %q, and the builds are %+v after %+v", got.Version, g, g.Previous)
+	}
+	if got.HoldRules == 0 {
+		t.Error("the deploy's held rules are lost")
+	}
+	variables := slices.Concat(g.Former, pairsOf(got.Settings))
+	if want := []string{"GREETING=kept-to-ourselves", "GREETING=changed"}; !slices.Equal(variables, want) {
+		t.Errorf("the former and the present variables are %q, want %q", variables, want)
+	}
+}
+
+// releasedHostIsRead returns the host's record, after it has checked that nothing of it is lost when it is written.
+func releasedHostIsRead(t *testing.T, folder string) *record {
+	t.Helper()
 	file := func(name string) string {
 		text, err := os.ReadFile(filepath.Join(folder, name))
 		if err != nil {
@@ -38,20 +82,6 @@ func releasedHostIsRead(t *testing.T, folder, commit string) {
 	}
 	if m.identity.Node != "a" || m.cluster() == "" {
 		t.Errorf("the identity is %+v", m.identity)
-	}
-	if !strings.Contains(m.record.Version, "+"+commit) || m.record.Committed.IsZero() {
-		t.Errorf("the record has the version %q, committed at %s", m.record.Version, m.record.Committed)
-	}
-	want := &record{
-		Bot: "released", ID: "a", Addr: "10.177.0.2", Listen: "10.177.0.2", Command: []string{"python3", "bot.py"},
-		Settings: map[string]string{"BOTNODE_DISCORD_API": "http://10.177.0.1:7400/api/v10", "ODD": `a "b" \c`},
-		Version:  m.record.Version, Committed: m.record.Committed,
-	}
-	if commit != "fdcbf547" { // later releases give a new cluster daily backups
-		want.Settings["BOTNODE_BACKUP_DAILY"] = "true"
-	}
-	if !reflect.DeepEqual(m.record, want) {
-		t.Errorf("the record is\n%+v, want\n%+v", m.record, want)
 	}
 
 	var stored, written map[string]any
@@ -71,4 +101,5 @@ func releasedHostIsRead(t *testing.T, folder, commit string) {
 			t.Errorf("the node's environment lacks %q", variable)
 		}
 	}
+	return m.record
 }

@@ -1,10 +1,10 @@
 # shellcheck shell=bash
-# What write-parts, write-manager and write-settings share: a simulated Discord, and a cluster of the one node joe.
+# What the scripts that write a further directory share: a simulated Discord, and a cluster of the one node joe.
 # Their arguments are the folder with botnode and discordsim, and the folder to write.
 set -euo pipefail
 programs=$1
 folder=$2
-# shellcheck disable=SC2034 # the three scripts use it
+# shellcheck disable=SC2034 # those scripts use it
 here=$(cd "$(dirname "$0")" && pwd)
 work=$(mktemp -d)
 pids=()
@@ -18,7 +18,7 @@ trap finish EXIT
 
 unset BOTNODE_ADMIN_TOKEN_FILE
 export DISCORDSIM_TOKEN=simulated BOTNODE_TOKEN=simulated
-"$programs/discordsim" -guilds 8 -members 5 >"$work/url" &
+"$programs/${simulator:-discordsim}" -guilds 8 -members 5 >"$work/url" &
 pids+=($!)
 until [ -s "$work/url" ]; do sleep 0.1; done
 discord=$(cat "$work/url")
@@ -44,13 +44,15 @@ parts() {
 	local values='import json, sys; print(*(part[sys.argv[1]] for part in json.load(sys.stdin)["parts"]))'
 	until [ "$(node worker status --json | python3 -c "$values" "$1" 2>/dev/null)" = "$2" ]; do sleep 0.1; done
 }
-# say writes in a guild of a shard.
-say() {
+# guild_of prints the id of a shard's first guild.
+guild_of() {
 	local first='import json, sys
 print(next(g for g in json.load(sys.stdin)["guilds"] if (int(g) >> 22) % 4 == int(sys.argv[1])))'
-	local guild
-	guild=$(curl -sSf "${discord%/api/*}/_sim/info" | python3 -c "$first" "$1")
-	curl -sSf -o /dev/null -d "{\"guild\": \"$guild\", \"content\": \"$2\", \"wait_ms\": $3}" \
+	curl -sSf "${discord%/api/*}/_sim/info" | python3 -c "$first" "$1"
+}
+# say writes in a guild of a shard.
+say() {
+	curl -sSf -o /dev/null -d "{\"guild\": \"$(guild_of "$1")\", \"content\": \"$2\", \"wait_ms\": $3}" \
 		"${discord%/api/*}/_sim/say"
 }
 # back_up saves the backup. In the directory, what came before is in a snapshot, and what follows is in the log.

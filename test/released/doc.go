@@ -15,6 +15,9 @@
 // replicated settings, saved files and their sums, and releases that have a command. The folder manager has a
 // ShardingManager that is spread.
 //
+// From e190fe84 on, the folder home has a worker that is away from its home node, and the folder caches has guilds with
+// stickers, scheduled events, stages and sounds. The folder go-project is like project, for a bot in Go.
+//
 // A new release is added as root, in a checkout of its commit, before Version is raised. The lists are replaced only
 // by ones that contain them:
 //

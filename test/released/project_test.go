@@ -14,12 +14,14 @@ import (
 // TestReleasedProjectOpens: the project file and the private folder of a release's `botnode setup` are read whole.
 // The host's record is tested in cli/setup, and a restore of the project's backup in test/setup.
 func TestReleasedProjectOpens(t *testing.T) {
-	for _, folder := range foldersNamed(t, "project") {
-		t.Run(releaseOf(folder), func(t *testing.T) { projectOpens(t, folder) })
+	for _, kind := range []string{"project", "go-project"} {
+		for _, folder := range foldersNamed(t, kind) {
+			t.Run(releaseOf(folder)+"/"+kind, func(t *testing.T) { projectOpens(t, folder, kind == "go-project") })
+		}
 	}
 }
 
-func projectOpens(t *testing.T, folder string) {
+func projectOpens(t *testing.T, folder string, inGo bool) {
 	dir := t.TempDir()
 	must(t, os.CopyFS(dir, os.DirFS(folder)))
 	file, err := project.Find(dir)
@@ -27,8 +29,15 @@ func projectOpens(t *testing.T, folder string) {
 	if len(file.Hosts) != 1 || file.Hosts[0].String() != "admin@a" {
 		t.Fatalf("the hosts are %v, want admin@a", file.Hosts)
 	}
-	if want := []string{"python3", "bot.py"}; !slices.Equal(file.Command, want) {
-		t.Errorf("the command is %q, want %q", file.Command, want)
+	command := []string{"python3", "bot.py"}
+	settings := map[string]string{"ODD": `a "b" \c`}
+	if inGo {
+		command = nil
+		settings = map[string]string{"GREETING": "changed"}
+	}
+	settings["BOTNODE_DISCORD_API"] = "http://10.177.0.1:7400/api/v10"
+	if !slices.Equal(file.Command, command) || file.InGo != inGo {
+		t.Errorf("the command is %q, and go is %v; want %q and %v", file.Command, file.InGo, command, inGo)
 	}
 
 	secrets, err := file.Secrets(func(string) (string, bool) { return filepath.Join(dir, "config"), true })
@@ -44,7 +53,7 @@ func projectOpens(t *testing.T, folder string) {
 	want := &project.Secrets{
 		Dir: secrets.Dir, Hosts: []string{"admin@a"}, Cluster: text("cluster"),
 		AdminToken: text("admin_token"), DeployToken: text("deploy_token"), BotToken: "released.bots.token",
-		NodeSettings: map[string]string{"BOTNODE_DISCORD_API": "http://10.177.0.1:7400/api/v10", "ODD": `a "b" \c`},
+		NodeSettings: settings,
 	}
 	if releaseOf(folder) != "fdcbf547" { // later releases store more
 		want.NodeSettings["BOTNODE_BACKUP_DAILY"] = "true"

@@ -24,9 +24,11 @@ import (
 // goSite is a site whose folder `botnode new` has made.
 type goSite struct{ *site }
 
-func newGoSite(t *testing.T, servers int) goSite {
+func newGoSite(t *testing.T, servers int) goSite { return newGoSiteOfBot(t, servers, newToken()) }
+
+func newGoSiteOfBot(t *testing.T, servers int, token string) goSite {
 	longForm(t)
-	s := goSite{newSiteWith(t, sshlab.Options{Servers: servers, Systemd: true}, newToken())}
+	s := goSite{newSiteWith(t, sshlab.Options{Servers: servers, Systemd: true}, token)}
 	for _, name := range []string{"GOCACHE", "GOMODCACHE"} { // the laptop has a home of its own, and no network
 		value, err := exec.CommandContext(t.Context(), "go", "env", name).Output()
 		must(t, err)

@@ -9,7 +9,7 @@ import (
 )
 
 // LastRelease is the commit of the newest released version.
-const LastRelease = "ed567a7f"
+const LastRelease = "e190fe84"
 
 // building keeps two tests from building one commit.
 var building sync.Mutex
