@@ -89,6 +89,7 @@ type bedNode struct {
 	server  *Server
 	trip    http.RoundTripper // the way to Discord; nil for none
 	stories recorded
+	errors  recorded // those that belong in no story
 }
 
 // guildID is a guild of a virtual shard i of n, if n divides a million.

@@ -23,6 +23,7 @@ import (
 	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/internal/testkit/wait"
+	"github.com/botnode/botnode/proxy/clients"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -48,8 +49,12 @@ type lateBed struct {
 type lateOptions struct {
 	settings link.Settings
 	rights   fsm.Rights // of a client that takes the worker's place
-	rules    uint64
-	skew     time.Duration // of the nodes' clocks
+	// isPlain means that the worker has no add-on, and answers without a key. With supervisorRights, its supervisor has a
+	// client key, as under `botnode run`.
+	isPlain          bool
+	supervisorRights fsm.Rights
+	rules            uint64
+	skew             time.Duration // of the nodes' clocks
 	// A request takes so much longer to reach Discord, and an event to reach the nodes.
 	requestDelay, eventDelay        time.Duration
 	unnamedMetadata, noExternalApps bool
@@ -74,11 +79,14 @@ func onLateBed(t *testing.T, name string, o lateOptions, test func(*lateBed)) {
 			for _, n := range b.nodes {
 				l.addFaulty(n)
 			}
-			if o.rights != 0 {
+			switch {
+			case o.isPlain:
+				l.launchPlain()
+			case o.rights != 0:
 				l.token, _ = b.newKey("client", o.rights)
 				l.node = b.nodes[0]
 				l.connect()
-			} else {
+			default:
 				l.adopt(b.nodes[0].supervise(bedSecret, o.settings).launch())
 				wait.Until(t, "the settings", func() bool {
 					return o.rules != 0 || l.node.worker().Defers == o.settings.Defer
@@ -87,6 +95,17 @@ func onLateBed(t *testing.T, name string, o lateOptions, test func(*lateBed)) {
 			test(l)
 		})
 	})
+}
+
+func (l *lateBed) launchPlain() {
+	l.must(&fsm.DropClientKey{Bot: bedBot, Name: "web", Hash: clients.HashKey(l.key)})
+	key := bedSecret
+	if l.supervisorRights != 0 {
+		key, _ = l.newKey("host", l.supervisorRights)
+	}
+	l.node = l.nodes[0]
+	l.program = l.node.supervise(key, l.settings).launchPlain()
+	l.pass(usualTimes.warmup)
 }
 
 // connect opens a client's session, without which the journal keeps no events.
@@ -118,7 +137,9 @@ func (l *lateBed) addFaulty(n *bedNode) {
 	l.t.Cleanup(trip.Close)
 	n.trip = trip
 	f.transport = trip
-	n.server = l.serve(Options{Listener: l.listener(), LocalSecret: bedSecret, Backend: f, Stories: &n.stories})
+	n.server = l.serve(Options{
+		Listener: l.listener(), LocalSecret: bedSecret, Backend: f, Stories: &n.stories, Errors: &n.errors,
+	})
 	l.faulty = append(l.faulty, f)
 }
 

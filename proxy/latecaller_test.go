@@ -104,8 +104,11 @@ func (c caller) call(method, route, body string) (int, gjson.Result) {
 	}
 	address := "http://" + c.node.server.Addr().String() + "/api/v10" + route
 	req, _ := http.NewRequestWithContext(c.node.t.Context(), method, address, strings.NewReader(body))
-	req.Header = http.Header{"Authorization": {"Bot " + c.token}, "Content-Type": {kind}}
-	req.Header.Set(link.HeaderEvent, fmt.Sprint(c.pos))
+	req.Header.Set("Content-Type", kind)
+	if c.token != "" {
+		req.Header.Set("Authorization", "Bot "+c.token)
+		req.Header.Set(link.HeaderEvent, fmt.Sprint(c.pos))
+	}
 	if c.idempotency != "" {
 		req.Header.Set("Botnode-Idempotency-Key", c.idempotency)
 	}

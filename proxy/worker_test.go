@@ -153,17 +153,20 @@ func (s *fakeSupervisor) launch() *fakeCopy {
 	for range c.isReady().Guilds {
 		c.guilds = append(c.guilds, string(c.event(discord.EventGuildCreate).D))
 	}
-	go func() { // it answers pings, and ends with the connection
-		defer close(c.events)
-		for m, err := c.read(); err == nil; m, err = c.read() {
-			e := tagged{}
-			_ = json.Unmarshal(m.D, &e)
-			e.message = m
-			c.events <- e
-		}
-	}()
+	go c.readEvents()
 	_ = c.addon.Send(link.Message{Op: link.OpReady, Shards: []int{0}, Busy: s.busy})
 	return c
+}
+
+// readEvents answers pings too, and ends with the connection.
+func (c *fakeCopy) readEvents() {
+	defer close(c.events)
+	for m, err := c.read(); err == nil; m, err = c.read() {
+		e := tagged{}
+		_ = json.Unmarshal(m.D, &e)
+		e.message = m
+		c.events <- e
+	}
 }
 
 // gets reads events, and returns the last one.

@@ -12,7 +12,7 @@ const (
 	ErrorDied     = "died"     // an exception ended a loop, a task or a thread of a worker
 	ErrorPanicked = "panicked" // a Go handler panicked
 	ErrorCrashed  = "crashed"  // a worker's process ended unplanned, or a node crashed
-	ErrorRefused  = "refused"  // Discord refused a request
+	ErrorRefused  = "refused"  // Discord, or the node itself, refused a request
 	// ErrorInterrupted is an end of a worker's process that was no crash of the program, and has interrupted events.
 	ErrorInterrupted = "interrupted"
 	// ErrorUnanswered is a worker's slash command that has got no answer, although no listener has thrown.

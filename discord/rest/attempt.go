@@ -114,6 +114,7 @@ const (
 	sequenceKey
 	safeKey
 	callerRetriesKey
+	withoutBotTokenKey
 	waitKey
 	tryTimeoutKey
 	delayKey

@@ -81,6 +81,11 @@ func CallerRetries(ctx context.Context) context.Context {
 	return context.WithValue(ctx, callerRetriesKey, true)
 }
 
+// WithoutBotToken returns a context whose requests don't get the bot's token, even if they have no Authorization.
+func WithoutBotToken(ctx context.Context) context.Context {
+	return context.WithValue(ctx, withoutBotTokenKey, true)
+}
+
 // HungUp reports whether an error says that Discord has closed the connection in place of an answer.
 func HungUp(err error) bool { return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) }
 

@@ -249,7 +249,7 @@ func (l *Late) fetchMessage(ctx context.Context, id discord.Snowflake) (m shown,
 	flags := int(gjson.GetBytes(m.raw, "flags").Int())
 	switch status, code := refusalOf(err); {
 	case code == codeUnknownWebhook: // the interaction has expired without any answer
-		return m, unknownInteraction()
+		return m, unknownInteraction("")
 	case status == http.StatusNotFound:
 		m.kind = missing
 	case err != nil:
@@ -343,14 +343,32 @@ func refusalOf(err error) (status int, code int64) {
 	return 0, 0
 }
 
-// refusal makes up an error response in Discord's format.
-func refusal(status, code int, message string) error {
+// headerRefusal marks an error response as the node's own refusal, and has the cause.
+const headerRefusal = "Botnode-Refusal"
+
+// refusal makes up an error response in Discord's format. cause tells operators why the node refuses the request. It
+// is empty if the response only stands for a refusal that Discord has made.
+func refusal(status, code int, message, cause string) error {
 	body, _ := json.Marshal(map[string]any{"code": code, "message": message}) // can't fail: these are plain values
-	return &refusedError{status: status, body: body}
+	e := &refusedError{status: status, body: body}
+	if cause != "" {
+		e.header = http.Header{headerRefusal: {cause}}
+	}
+	return e
 }
 
-func unknownInteraction() error {
-	return refusal(http.StatusNotFound, CodeUnknownInteraction, "Unknown interaction")
+// OwnRefusal describes a response with which Late has refused a request. It returns zeros for any other response. The
+// response can still be read.
+func OwnRefusal(res *http.Response) (status, code int, cause string) {
+	if cause = res.Header.Get(headerRefusal); cause == "" {
+		return 0, 0, ""
+	}
+	code, _ = errorCode(res)
+	return res.StatusCode, code, cause
+}
+
+func unknownInteraction(cause string) error {
+	return refusal(http.StatusNotFound, CodeUnknownInteraction, "Unknown interaction", cause)
 }
 
 // respond makes the response for the program: the refusal if err is a *refusedError, and else a success with the body.

@@ -96,7 +96,8 @@ func (l *Late) Deliver(ctx context.Context, a *FirstAnswer, now time.Time) (*htt
 		if hasIdempotencyKey && before.Sum == a.message.hash() { // this request is a repeat of that answer
 			return l.Pretend(ctx, a)
 		}
-		err := refusal(http.StatusBadRequest, CodeAcknowledged, "Interaction has already been acknowledged.")
+		err := refusal(http.StatusBadRequest, CodeAcknowledged, "Interaction has already been acknowledged.",
+			"another client has answered the interaction")
 		return respond(nil, err)
 	}
 	d := &delivery{FirstAnswer: a, late: l}
@@ -183,7 +184,7 @@ func (d *delivery) run(ctx context.Context) (err error) {
 	if d.Type < deferral.Message || d.Type > deferral.Update {
 		// No edit or follow-up has the effect of this answer, which may be a modal, for instance.
 		if l.Record.MayBeDeferred() {
-			return unknownInteraction()
+			return unknownInteraction("a node had deferred the interaction, and a form can't follow a deferral")
 		}
 		return nil
 	}
@@ -280,7 +281,8 @@ func (d *delivery) endUpdateWithoutEdit(ctx context.Context) error {
 		return nil
 	}
 	if d.Type == deferral.Update && d.late.Source == 0 {
-		return refusal(http.StatusNotFound, codeUnknownMessage, "Unknown Message")
+		return refusal(http.StatusNotFound, codeUnknownMessage, "Unknown Message",
+			"the answer is an update, but the interaction has no message")
 	}
 	err := d.late.endLoading(ctx, d.shown)
 	d.stub = d.shown.id()

@@ -24,7 +24,8 @@ var errNoMessage = errors.New("rest: can't fill a deferral: the request's body h
 // RefuseAsUnknownWebhook responds to a request as Discord does if the interaction has no first answer yet.
 func RefuseAsUnknownWebhook(req *http.Request) (*http.Response, error) {
 	closeBody(req)
-	return respond(nil, refusal(http.StatusNotFound, codeUnknownWebhook, "Unknown Webhook"))
+	return respond(nil, refusal(http.StatusNotFound, codeUnknownWebhook, "Unknown Webhook",
+		"the program hasn't given the interaction its first answer yet"))
 }
 
 // Redirect points a request for @original at the follow-up that stands in for @original. It returns any other request

@@ -45,13 +45,21 @@ func (t *RoundTripper) observe(req *http.Request) *observation {
 		return nil
 	}
 	route := ParseRoute(req.Method, t.apiPath(req.URL))
-	r := story.Request{Method: route.Method, Route: route.Template, Began: t.uniqueNow()}
-	if id, ok := strings.CutPrefix(route.Major, "channels/"); ok {
-		r.Channel, _ = discord.ParseSnowflake(id) // 0 if it is too large for an id
+	r := route.StoryRequest(t.uniqueNow())
+	if route.Callback() && defers(req) {
+		r.Deferral = true
+		r.Answer = false
 	}
-	r.Deferral = route.Callback() && defers(req)
-	r.Answer = route.userVisible() && !r.Deferral
 	return &observation{observer: observer, request: r}
+}
+
+// StoryRequest describes a request on the route for an event's story, without its result.
+func (r Route) StoryRequest(began time.Time) story.Request {
+	q := story.Request{Method: r.Method, Route: r.Template, Began: began, Answer: r.userVisible()}
+	if id, ok := strings.CutPrefix(r.Major, "channels/"); ok {
+		q.Channel, _ = discord.ParseSnowflake(id) // 0 if it is too large for an id
+	}
+	return q
 }
 
 // await reports that the request begins to wait.

@@ -91,6 +91,9 @@ func (c *call) authorize() (Identity, error) {
 		return IdentityNone, nil
 	case auth != "" && !isBotAuth(h):
 		return IdentityBearer, nil
+	case c.out.Context().Value(withoutBotTokenKey) != nil:
+		h.Del("Authorization")
+		return IdentityNone, nil
 	case c.t.opts.Token == nil:
 		if auth == "" {
 			return IdentityNone, nil

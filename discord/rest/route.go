@@ -42,7 +42,7 @@ const interactionToken = "aW50ZXJhY3Rpb246"
 // ParseRoute finds the route of a request. The path is escaped, with or without the prefix "/api/v10". It
 // accepts every path: in an unknown one, words stay and numbers become {id}.
 func ParseRoute(method, path string) Route {
-	segs := segments(path)
+	segs := segments(strings.ReplaceAll(path, "/%40", "/@")) // discord.js escapes the sign in "@original"
 	r := Route{Method: method}
 	var b strings.Builder
 	for i, seg := range segs {
@@ -65,6 +65,8 @@ func (r *Route) segment(segs []string, i int, seg string) string {
 		return "{id}"
 	case i == 2 && ownToken(segs):
 		r.token(segs, seg)
+		return "{token}"
+	case i >= 2 && hasTokens(segs[i-2]): // a malformed path, such as one with "undefined" for the id
 		return "{token}"
 	case i > 0 && segs[i-1] == "reactions" && segs[0] == "channels":
 		return "{emoji}"
@@ -105,10 +107,10 @@ func segments(path string) []string {
 func isMajor(s string) bool { return s == "channels" || s == "guilds" || s == "webhooks" }
 
 // ownToken is true if the third segment is a token.
-func ownToken(segs []string) bool {
-	hasTokens := segs[0] == "webhooks" || segs[0] == "interactions"
-	return hasTokens && isID(segs[1])
-}
+func ownToken(segs []string) bool { return hasTokens(segs[0]) && isID(segs[1]) }
+
+// hasTokens is true for the resources whose id is followed by a token.
+func hasTokens(s string) bool { return s == "webhooks" || s == "interactions" }
 
 // isCode is true for the segments that are codes of invites and of guild templates.
 func isCode(segs []string, i int) bool {

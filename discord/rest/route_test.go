@@ -29,6 +29,8 @@ func TestParseRoute(t *testing.T) {
 		{method: "PATCH", path: "/webhooks/5/" + hook + "/messages/@original", template: "/webhooks/{id}/{token}/messages/@original", major: "webhooks/5/97888f14e3411d21", webhook: true, interaction: true},
 		{method: "POST", path: "/webhooks/5/" + interactionToken + "xyz", template: "/webhooks/{id}/{token}", major: "*", webhook: true, interaction: true},
 		{method: "POST", path: "/interactions/5/" + hook + "/callback", template: "/interactions/{id}/{token}/callback", major: "interactions/5/97888f14e3411d21", interaction: true},
+		{method: "PATCH", path: "/webhooks/5/" + hook + "/messages/%40original", template: "/webhooks/{id}/{token}/messages/@original", major: "*", webhook: true, interaction: true},
+		{method: "POST", path: "/webhooks/None/" + hook, template: "/webhooks/None/{token}"},
 		{method: "GET", path: "/gateway/bot", template: "/gateway/bot"},
 		{method: "GET", path: "/brand/new/77/thing", template: "/brand/new/{id}/thing"},
 		{method: "GET", path: "", template: "/"},

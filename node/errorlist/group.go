@@ -41,7 +41,7 @@ type failure struct {
 }
 
 // failuresOf returns what went wrong in a run: the run's own error, those that its listeners have caught, and a request
-// that Discord refused. If an error quotes the refusal, the two are one failure.
+// that Discord or the node refused. If an error quotes the refusal, the two are one failure.
 func failuresOf(r *story.Run) (all []failure) {
 	if r.End == story.Running {
 		return nil // the record of the run's end has the same errors
@@ -75,7 +75,7 @@ func failuresOf(r *story.Run) (all []failure) {
 	if q := quotedRefusal(r.Err, r); failed && q != nil {
 		f := refusal(q, r)
 		f.text = r.Err
-		f.isOfListener = ofWorker(r) && !cameTooLate(q)
+		f.isOfListener = ofWorker(r) && mayBeFaultOfCode(q)
 		if f.stack == nil {
 			f.stack = r.Stack
 		}
@@ -106,17 +106,23 @@ func unquotedRefusal(r *story.Run) *story.Request {
 func lastRefusal(r *story.Run, fits func(*story.Request) bool) *story.Request {
 	for i := range slices.Backward(r.Requests) {
 		q := &r.Requests[i]
-		refused := q.Status/100 == 4 && q.Status != http.StatusTooManyRequests
-		if refused && fits(q) {
+		refusedByDiscord := q.Status/100 == 4 && q.Status != http.StatusTooManyRequests
+		if (refusedByDiscord || q.RefusedByNode()) && fits(q) {
 			return q
 		}
 	}
 	return nil
 }
 
-// quotes reports whether an error has Discord's code for a request.
+// quotes reports whether an error has the code of a request's response. Most of a node's own refusals have no code, so
+// for them the status and the cause count too.
 func quotes(text string, q *story.Request) bool {
-	return q.Code != 0 && strings.Contains(text, strconv.Itoa(q.Code))
+	if q.Code != 0 || !q.RefusedByNode() {
+		return q.Code != 0 && strings.Contains(text, strconv.Itoa(q.Code))
+	}
+	cause, _, _ := strings.Cut(q.Err, " (")
+	marks := []string{strconv.Itoa(q.Status), http.StatusText(q.Status), cause}
+	return slices.ContainsFunc(marks, func(mark string) bool { return strings.Contains(text, mark) })
 }
 
 func ofWorker(r *story.Run) bool { return strings.HasPrefix(r.Handler, fsm.ConsumerHandler) }
@@ -124,19 +130,31 @@ func ofWorker(r *story.Run) bool { return strings.HasPrefix(r.Handler, fsm.Consu
 // expected reports whether a refusal is an ordinary answer that a program may well handle, and so isn't listed unless
 // it makes the run fail.
 func expected(q *story.Request) bool {
+	if q.RefusedByNode() {
+		return false
+	}
 	readsOrDeletes := q.Method == http.MethodGet || q.Method == http.MethodDelete
 	missing := q.Status == http.StatusNotFound && readsOrDeletes
 	return missing || q.Code == codeAcknowledged
 }
 
-// cameTooLate reports whether Discord has refused an answer because of its age, which any restart may cause.
-func cameTooLate(q *story.Request) bool { return q.Code == rest.CodeUnknownInteraction }
+// mayBeFaultOfCode reports whether a refusal counts against the bot's release. An answer that was too late doesn't,
+// since any restart may cause that. Neither does a refusal by the node.
+func mayBeFaultOfCode(q *story.Request) bool {
+	return q.Code != rest.CodeUnknownInteraction && !q.RefusedByNode()
+}
 
 // index matches a list's index in the path of a field.
 var index = regexp.MustCompile(`\b\d+\b`)
 
-// refusal describes a request of a run that Discord has refused.
+// refusal describes a request of a run that Discord or the node has refused.
 func refusal(q *story.Request, r *story.Run) failure {
+	if q.RefusedByNode() {
+		// The route is no part of the cause. The request may lack a key, so anybody at the worker's address could
+		// otherwise fill the list.
+		title := fmt.Sprintf("botnode refused %s %s with %d: %s", q.Method, publicRoute(q.Route), q.Status, q.Err)
+		return failure{kind: api.ErrorRefused, title: title, cause: q.Err}
+	}
 	title := fmt.Sprintf("Discord refused %s %s: %d with code %d", q.Method, publicRoute(q.Route), q.Status, q.Code)
 	f := failure{kind: api.ErrorRefused, title: title, cause: title, stack: r.RefusedAt[q.Status]}
 	if q.Field != "" {
@@ -179,12 +197,14 @@ func classOf(text string) string {
 
 // caught describes an error that a listener has printed or logged in a run.
 func caught(c story.CaughtError, r *story.Run) failure {
-	f := failure{title: classOf(c.Text), cause: causeOf(c.Text), isOfListener: true}
+	f := failure{kind: api.ErrorCaught, title: classOf(c.Text), cause: causeOf(c.Text), isOfListener: true}
 	if q := quotedRefusal(c.Text, r); q != nil {
 		f = refusal(q, r)
-		f.isOfListener = !cameTooLate(q)
+		f.isOfListener = mayBeFaultOfCode(q)
+		if !q.RefusedByNode() {
+			f.kind = api.ErrorCaught
+		}
 	}
-	f.kind = api.ErrorCaught
 	f.text = c.Text
 	f.stack = c.Stack
 	return f

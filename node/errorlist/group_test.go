@@ -149,3 +149,30 @@ func TestWhichErrorsCountAgainstARelease(t *testing.T) {
 		}
 	}
 }
+
+func TestNodesRefusals(t *testing.T) {
+	refused := func(route string, status int) []story.Request {
+		return []story.Request{{Method: "POST", Route: route, Status: status, Err: "it is late (late)"}}
+	}
+	thrown := threw("HTTPException: 503 Service Unavailable", "bot.py", 1)
+	thrown.Requests = refused("/users", 503)
+	caught := story.Run{End: story.Done, Requests: refused("/guilds", 409)}
+	caught.Caught = []story.CaughtError{{Text: "DiscordAPIError[0]: it is late"}}
+	for _, c := range []struct {
+		want string
+		runs []story.Run
+	}{
+		{"POST /users with 503", []story.Run{thrown}},
+		{"POST /guilds with 409", []story.Run{caught}},
+		{"POST /users with 429", []story.Run{{End: story.Late, Requests: refused("/users", 429)}}},
+		{"POST /{...} with 401", []story.Run{
+			{End: story.Late, Requests: refused("/users", 401)}, {End: story.Late, Requests: refused("/hunter22", 401)},
+		}},
+	} {
+		got := collect(c.runs...)
+		want := "botnode refused " + c.want + ": it is late (late)"
+		if len(got) != 1 || got[0].Title != want || got[0].Kind != "refused" || got[0].ByRelease != nil {
+			t.Errorf("got %+v, want only %q, and not against the release", got, want)
+		}
+	}
+}

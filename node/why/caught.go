@@ -19,6 +19,9 @@ func (env *environment) caughtError(f *facts) (api.Verdict, bool) {
 		if asker, q := f.quotedRequest(text); q != nil {
 			return env.failedRequest(f, asker, q), true
 		}
+		if asker, q := f.ignoredRefusal(); q != nil && q.RefusedByNode() { // most such refusals have no code to quote
+			return env.failedRequest(f, asker, q), true
+		}
 		return caught.say("`botnode errors` lists the error, and `botnode errors ID` shows its stack",
 			"%s caught an error: %s", f.handlerName(r.Handler), brief(text)), true
 	}

@@ -41,6 +41,7 @@ var (
 	channelDeleted    = cause{"channel_deleted", levelError}
 	rateLimited       = cause{"rate_limited", levelError}
 	refused           = cause{"refused", levelError}
+	nodeRefused       = cause{"node_refused", levelError}
 	discordFailed     = cause{"discord_failed", levelError}
 )
 

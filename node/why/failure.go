@@ -160,8 +160,8 @@ func (r *run) failedAnswer() *story.Request {
 	return nil
 }
 
-// ignoredRefusal returns the last request that Discord refused for lack of a permission, with its run; nil if there is
-// none. It is asked about events whose runs have succeeded all the same.
+// ignoredRefusal returns the last request that the node refused, or that Discord refused for lack of a permission, with
+// its run; nil if there is none. It is asked about events whose runs have succeeded all the same.
 func (f *facts) ignoredRefusal() (*run, *story.Request) {
 	for _, r := range slices.Backward(f.runs) {
 		if r.End != story.Late && !slices.Contains(f.lastRuns(), r) {
@@ -170,7 +170,7 @@ func (f *facts) ignoredRefusal() (*run, *story.Request) {
 		for i := range slices.Backward(r.Requests) {
 			q := &r.Requests[i]
 			lackedPermission := q.Code == codeMissingPermissions || q.Code == codeMissingAccess
-			if lackedPermission && !r.retriedOK(i) {
+			if (lackedPermission || q.RefusedByNode()) && !r.retriedOK(i) {
 				return r, q
 			}
 		}
@@ -186,7 +186,7 @@ func (r *run) blamed() *story.Request {
 		if q.Code != 0 && strings.Contains(r.Err, strconv.Itoa(q.Code)) {
 			return q // the run's error quotes Discord's code for this request
 		}
-		unserved := q.Status == 0 || q.Status == http.StatusTooManyRequests || q.Status/100 == 5
+		unserved := q.Status == 0 || q.Status == http.StatusTooManyRequests || q.Status/100 == 5 || q.RefusedByNode()
 		cutShort := r.timedOut() && q.Took < r.Took/2 // the run's time was spent elsewhere
 		if unserved && !cutShort && !r.retriedOK(i) {
 			return q
@@ -215,6 +215,9 @@ func (env *environment) failedRequest(f *facts, r *run, q *story.Request) api.Ve
 	route := q.Method + " " + q.Route
 	channel := env.names.channel(cmp.Or(q.Channel, f.Channel))
 	switch {
+	case q.RefusedByNode():
+		return nodeRefused.say("`botnode errors` shows how often this happens",
+			"botnode refused %s with status %d: %s", route, q.Status, q.Err)
 	case q.Code == codeUnknownInteraction:
 		return env.expired(f, r, q)
 	case q.Code == codeInvalidToken && q.Began.Sub(f.At) >= interactions.TokenWindow:

@@ -267,6 +267,9 @@ func (r *run) requestStep(q *story.Request) api.Step {
 	if q.Remembered {
 		s.Message += " (no effect at Discord: botnode gave this response, from what it knew of an earlier request)"
 	}
+	if q.RefusedByNode() {
+		s.Message += " (refused by botnode)"
+	}
 	if q.Err != "" {
 		s.Message += ": " + brief(q.Err)
 	}

@@ -314,3 +314,19 @@ func forWorkerAt5(f *facts) {
 	f.Pos = 5
 	f.Wanted = []string{workerHandler}
 }
+
+func TestNodesRefusalIsNotBlamedOnTheHandler(t *testing.T) {
+	answer := []story.Request{{Method: "POST", Route: "/x", Began: t0, Status: 401, Err: "no key", Answer: true}}
+	other := []story.Request{{Method: "POST", Route: "/x", Began: t0, Status: 401, Err: "no key"}}
+	for name, f := range map[string]*facts{
+		"without an add-on": command(story.Run{End: story.Done}, story.Run{End: story.Late, Requests: answer}),
+		"thrown":            command(story.Run{End: story.Failed, Err: "Error", Requests: other}),
+		"caught":            command(story.Run{End: story.Done, Caught: []story.CaughtError{{Text: "Error"}}, Requests: other}),
+		"ignored":           command(story.Run{End: story.Done, Requests: other}),
+	} {
+		v := quiet().verdict(f)
+		if v.Cause != "node_refused" || v.Message != "botnode refused POST /x with status 401: no key" {
+			t.Errorf("%s: %+v", name, v)
+		}
+	}
+}

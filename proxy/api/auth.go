@@ -15,7 +15,7 @@ import (
 // client is the identity under which a request is sent.
 type client struct {
 	clients.Client
-	// vouched means that the request had no key, but its address presented one earlier.
+	// vouched means that the request had no key, and is accepted because of its address. It doesn't get the bot's token.
 	vouched bool
 }
 
@@ -25,9 +25,7 @@ func (h *Handler) lookupKey(text string) (c client, ok bool) {
 	return c, ok
 }
 
-// authenticate identifies a request's client by its key. Libraries call routes that carry their own token
-// without Authorization. Such a request is identified by that token, if it belongs to one of the bot's
-// interactions, or else by the key that its address presented recently.
+// authenticate identifies a request's client by its key, or else as keyless does.
 func (h *Handler) authenticate(r *http.Request, path apiPath, route rest.Route) (client, *apiError) {
 	addr := authlimit.NetOf(r.RemoteAddr)
 	now := time.Now()
@@ -37,10 +35,9 @@ func (h *Handler) authenticate(r *http.Request, path apiPath, route rest.Route) 
 			h.AllowKeyless(addr, c.Client, now)
 			return c, nil
 		}
-	} else if route.OwnToken() {
-		if c, ok, e := h.keyless(r, path, route, addr, now); ok || e != nil {
-			return c, e
-		}
+	}
+	if c, ok, e := h.keyless(r, path, route, addr, now); ok || e != nil {
+		return c, e
 	}
 	if h.o.Backend.Serving() != nil {
 		// This node may not know the key yet, for instance right after its start, and a 401 would make
@@ -48,7 +45,7 @@ func (h *Handler) authenticate(r *http.Request, path apiPath, route rest.Route) 
 		return client{}, errNotFresh
 	}
 	if wait := h.addresses.fail(addr, now); wait > 0 {
-		e := tooMany(wait, "wrong_keys")
+		e := tooMany(wait, "wrong_keys", "too many requests without a valid key have come from this address")
 		e.hangUp = true
 		return client{}, e
 	}
@@ -78,8 +75,7 @@ func (h *Handler) newClient(ctx context.Context, shown string, addr netip.Prefix
 // AllowKeyless records that an address has presented a key, here or at the gateway. The address may then send the
 // requests that libraries send without a key.
 func (h *Handler) AllowKeyless(addr netip.Prefix, c clients.Client, now time.Time) {
-	// A worker has to present its key with each request. Otherwise its requests couldn't be refused once it is stopped.
-	// An exec shares the worker's address.
+	// The address of a worker or an exec is trusted only while the program runs: see Workers.ProgramAt.
 	if c.Rights.Has(fsm.RightREST) && c.Copy == 0 && !c.IsExec {
 		h.addresses.setKey(addr, c.Hash, now)
 	}
@@ -102,46 +98,6 @@ func (h *Handler) checkRights(ctx context.Context, c client, method string) *api
 		return errRights
 	}
 	return nil
-}
-
-// keyless authenticates a request that has no key, and whose path carries a token of its own. It tries three things in
-// order: the token is that of a known interaction; the address has presented a key recently; the interaction arrives at
-// this node within a short wait.
-func (h *Handler) keyless(
-	r *http.Request, path apiPath, route rest.Route, addr netip.Prefix, now time.Time,
-) (c client, ok bool, e *apiError) {
-	in, readable := parseInteraction(path.rest)
-	if readable {
-		if c, ok = h.clientOfInteraction(in, now); ok {
-			return c, true, nil
-		}
-	}
-	if hash, known := h.addresses.keyOf(addr, now); known && !fromBrowser(r.Header) {
-		if c.Client, ok = h.o.Keys.ByHash(hash); ok {
-			if wait := h.addresses.refusedFor(addr, now); wait > 0 {
-				return client{}, false, tooMany(wait, "refused_tokens")
-			}
-			c.vouched = true
-			return c, true, nil
-		}
-	}
-	if readable && route.Interaction {
-		c, ok = h.awaitInteraction(r.Context(), addr, in)
-	}
-	return c, ok, nil
-}
-
-// fromBrowser reports whether a web page sent a request. A page on a client's machine shares the client's address.
-func fromBrowser(h http.Header) bool { return h.Get("Origin") != "" || h.Get("Sec-Fetch-Site") != "" }
-
-// noteKeyless counts it against an address if Discord refuses a request that was let through only because of that
-// address. After some thousands of refusals Discord would ban the node's address (topics/rate-limits.mdx, "Invalid
-// Request Limit").
-func (h *Handler) noteKeyless(r *http.Request, c client, status int) {
-	refused := status == http.StatusUnauthorized || status == http.StatusForbidden
-	if c.vouched && refused {
-		h.addresses.refuse(authlimit.NetOf(r.RemoteAddr), time.Now())
-	}
 }
 
 // allowed says whether rights are enough for a method.

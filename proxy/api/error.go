@@ -24,6 +24,9 @@ type apiError struct {
 	own     string // botnode's error code; see docs/errors.md
 	retry   bool   // the same request may succeed later, and repeating it does no harm
 
+	cause     string // what operators are told, if message doesn't say enough
+	ofDiscord bool   // the node hasn't refused the request: Discord has failed
+
 	after  time.Duration // of a 429
 	scope  rest.Scope    // of a 429
 	global bool          // of a 429
@@ -33,14 +36,23 @@ type apiError struct {
 // The errors without parameters. Messages and codes are Discord's where Discord has one
 // (topics/opcodes-and-status-codes.mdx, "JSON").
 var (
-	errNotFound = &apiError{status: http.StatusNotFound, message: "404: Not Found", own: "not_found"}
-	errVersion  = &apiError{
+	errNotFound = &apiError{
+		status: http.StatusNotFound, message: "404: Not Found", own: "not_found",
+		cause: "the path isn't one of Discord's API",
+	}
+	errVersion = &apiError{
 		status: http.StatusBadRequest, code: 50041, own: "api_version",
 		message: "Invalid API version specified",
 	}
-	errMethod       = &apiError{status: http.StatusMethodNotAllowed, message: "405: Method Not Allowed", own: "method"}
-	errUnauthorized = &apiError{status: http.StatusUnauthorized, message: "401: Unauthorized", own: "client_key"}
-	errRights       = &apiError{
+	errMethod = &apiError{
+		status: http.StatusMethodNotAllowed, message: "405: Method Not Allowed", own: "method",
+		cause: "Discord's API has no such method",
+	}
+	errUnauthorized = &apiError{
+		status: http.StatusUnauthorized, message: "401: Unauthorized", own: "client_key",
+		cause: "it has neither the key from DISCORD_TOKEN nor a known interaction's token",
+	}
+	errRights = &apiError{
 		status: http.StatusForbidden, code: 50001, own: "client_rights",
 		message: "Missing Access: the client key doesn't have the right to send this request",
 	}
@@ -77,7 +89,7 @@ var (
 		message: "Discord rejected the bot's token; the client key is valid",
 	}
 	errRedirect = &apiError{
-		status: http.StatusBadGateway, own: "redirect",
+		status: http.StatusBadGateway, own: "redirect", ofDiscord: true,
 		message: "Discord's API returned a redirect, which the proxy doesn't follow",
 	}
 	errWebhookGone = &apiError{
@@ -99,20 +111,23 @@ var (
 )
 
 // tooMany returns a 429 decided by the proxy.
-func tooMany(after time.Duration, own string) *apiError {
-	return &apiError{status: http.StatusTooManyRequests, own: own, retry: true, after: after, scope: rest.ScopeUser}
+func tooMany(after time.Duration, own, cause string) *apiError {
+	return &apiError{
+		status: http.StatusTooManyRequests, own: own, cause: cause, retry: true, after: after, scope: rest.ScopeUser,
+	}
 }
 
 // toAPIError turns the error of a request that got no answer into the client's answer. The text of err is
 // withheld, since it may hold internal addresses.
 func toAPIError(err error, repeatable bool) *apiError {
 	if limit, ok := errors.AsType[*rest.RateLimitError](err); ok {
-		e := tooMany(limit.RetryAfter, "rate_limited")
+		e := tooMany(limit.RetryAfter, "rate_limited", "it would have to wait too long for a rate limit or a ban")
 		e.scope = limit.Scope
 		e.global = limit.Scope == rest.ScopeGlobal
 		if limit.Invalid { // this limit blocks everything that this node sends
 			e.scope = rest.ScopeGlobal
 			e.global = true
+			e.cause = "Discord has refused so many requests that it would soon ban the address"
 		}
 		return e
 	}
@@ -133,12 +148,12 @@ func toAPIError(err error, repeatable bool) *apiError {
 		return errClosing
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, os.ErrDeadlineExceeded):
 		return &apiError{
-			status: http.StatusBadGateway, own: "discord_timeout", retry: repeatable,
+			status: http.StatusBadGateway, own: "discord_timeout", retry: repeatable, ofDiscord: true,
 			message: "the request to Discord timed out; it may or may not have taken effect",
 		}
 	}
 	return &apiError{
-		status: http.StatusBadGateway, own: "discord_unreachable", retry: repeatable,
+		status: http.StatusBadGateway, own: "discord_unreachable", retry: repeatable, ofDiscord: true,
 		message: "Discord is unreachable or closed the connection",
 	}
 }

@@ -4,12 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"runtime"
 	"runtime/debug"
-	"strconv"
-	"sync"
 	"time"
 
 	"go.uber.org/zap"
@@ -121,9 +118,11 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.o.Logger.Error("panic while proxying a request",
 			zap.String("code", "proxy_panic"), zap.String("panic", faultText(p)),
 			zap.ByteString("stack", debug.Stack()))
+		h.noteRefusal(a, r, errPanic)
 		errPanic.write(a)
 	}()
 	if e := h.forward(a, r); e != nil {
+		h.noteRefusal(a, r, e)
 		a.deadline()
 		e.write(a)
 	}
@@ -150,6 +149,7 @@ func (h *Handler) forward(a *answer, r *http.Request) *apiError {
 		return nil
 	}
 	c, refused := h.authenticate(r, path, rest.ParseRoute(r.Method, path.rest))
+	a.sender = c.Client
 	switch {
 	case refused != nil:
 		return refused // first, so that unauthenticated callers learn nothing
@@ -165,13 +165,16 @@ func (h *Handler) forward(a *answer, r *http.Request) *apiError {
 		return e
 	}
 	if c.Copy != 0 {
-		// The slots keep one client from crowding out the others. A worker is the bot itself, and takes none.
 		a.pause = workerPace.answer
+	}
+	// The slots keep one client from crowding out the others. A worker is the bot itself, and takes none, unless the
+	// request may as well be that of another program at its address.
+	if c.Copy != 0 && !c.vouched {
 		return h.send(a, r, path, c)
 	}
 	free := h.requests.take(c.Hash)
 	if free == nil {
-		return tooMany(time.Second, "busy")
+		return tooMany(time.Second, "busy", "too many requests are in flight")
 	}
 	defer free()
 	return h.send(a, r, path, c)
@@ -240,9 +243,17 @@ func (h *Handler) send(a *answer, r *http.Request, path apiPath, c client) *apiE
 	if name != "" {
 		ctx = rest.WithName(ctx, name)
 	}
+	if c.vouched {
+		ctx = rest.WithoutBotToken(ctx)
+		if oauth2 := r.Header.Get("Authorization"); oauth2 != "" {
+			p.out.Header.Set("Authorization", oauth2)
+		}
+	}
+	a.wasSent = true
 	res, err := h.roundTrip(controller.Request{
 		Request: p.out.WithContext(ctx), Client: c.Client, Route: route, Event: r.Header.Get(link.HeaderEvent),
 		HasIdempotencyKey: name != "", Next: trip,
+		RefusalFor: func(err error) controller.Refusal { return h.unanswered(r, p, err).refusal() },
 	})
 	if c.Copy != 0 && rest.HungUp(err) && p.failure() == nil {
 		// A worker's library would repeat the request after a 502, although it may have taken effect. So the library
@@ -250,12 +261,17 @@ func (h *Handler) send(a *answer, r *http.Request, path apiPath, c client) *apiE
 		panic(http.ErrAbortHandler)
 	}
 	if err != nil {
-		return h.unanswered(r, p, err)
+		e := h.unanswered(r, p, err)
+		if e != nil && e.status == http.StatusBadGateway {
+			h.o.Logger.Debug("a proxied request got no response",
+				zap.String("error", e.own), zap.Error(rest.Redact(err)))
+		}
+		return e
 	}
 	defer func() { _ = res.Body.Close() }()
 	h.noteKeyless(r, c, res.StatusCode)
 	switch {
-	case res.StatusCode == http.StatusUnauthorized && !route.OwnToken() && tokenRefused(trip):
+	case res.StatusCode == http.StatusUnauthorized && !route.OwnToken() && !c.vouched && tokenRefused(trip):
 		return errBotRefused
 	case res.StatusCode/100 == 3 && res.StatusCode != http.StatusNotModified:
 		return errRedirect
@@ -284,11 +300,7 @@ func (h *Handler) unanswered(r *http.Request, p *payload, err error) *apiError {
 		e.retry = repeatable
 		return &e
 	}
-	e := toAPIError(err, repeatable)
-	if e.status == http.StatusBadGateway {
-		h.o.Logger.Debug("a proxied request got no response", zap.String("error", e.own), zap.Error(rest.Redact(err)))
-	}
-	return e
+	return toAPIError(err, repeatable)
 }
 
 // maxWait returns how long the client allows the request to wait for rate limits.
@@ -334,71 +346,4 @@ func nameOf(r *http.Request, path apiPath, c client) (string, *apiError) {
 		parts.Handler = "client key " + c.Name
 	}
 	return rest.Nonce(parts), nil
-}
-
-// answer is a response that remembers its status.
-type answer struct {
-	http.ResponseWriter
-	status int           // 0 until the header is written
-	pause  time.Duration // time for the client to read each piece
-}
-
-// WriteHeader implements http.ResponseWriter.
-func (a *answer) WriteHeader(status int) {
-	if a.status == 0 {
-		a.status = status
-	}
-	a.ResponseWriter.WriteHeader(status)
-}
-
-// Write implements http.ResponseWriter.
-func (a *answer) Write(b []byte) (int, error) {
-	if a.status == 0 {
-		a.status = http.StatusOK
-	}
-	return a.ResponseWriter.Write(b)
-}
-
-// class names the class of the status, for a metric.
-func (a *answer) class() string {
-	if a.status == 0 {
-		return "none"
-	}
-	return strconv.Itoa(a.status/100) + "xx"
-}
-
-// deadline sets the write deadline for the next piece.
-func (a *answer) deadline() {
-	// Only tests have connections without deadlines, so the error is ignored.
-	_ = http.NewResponseController(a.ResponseWriter).SetWriteDeadline(time.Now().Add(a.pause))
-}
-
-// pieces are buffers that answers are copied with.
-var pieces = sync.Pool{New: func() any { return new([32 << 10]byte) }}
-
-// copy copies Discord's answer to the client.
-func (a *answer) copy(res *http.Response) *apiError {
-	copyResponseHeader(a.Header(), res.Header)
-	a.deadline()
-	a.WriteHeader(res.StatusCode)
-	piece, _ := pieces.Get().(*[32 << 10]byte)
-	defer pieces.Put(piece)
-	for {
-		n, err := res.Body.Read(piece[:])
-		if n > 0 {
-			a.deadline()
-			if _, werr := a.Write(piece[:n]); werr != nil {
-				return nil // the client is gone, or doesn't read
-			}
-			if res.ContentLength < 0 {
-				_ = http.NewResponseController(a.ResponseWriter).Flush() // pass a streamed answer on without delay
-			}
-		}
-		switch {
-		case err == io.EOF:
-			return nil
-		case err != nil:
-			panic(http.ErrAbortHandler) // the only way to tell the client that its answer is cut off
-		}
-	}
 }

@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"net/http"
 	"net/netip"
 	"net/url"
 	"strings"
@@ -48,8 +49,30 @@ func parseInteraction(path string) (p interactionPath, ok bool) {
 	return interactionPath{callback: segs[1] == "interactions", id: id, token: token}, true
 }
 
-// clientOfInteraction authenticates a request by its interaction's token. Discord itself requires no more, and only a
-// receiver of the interaction has the token.
+// names reports whether the path has the id that belongs to an interaction's token.
+func (p interactionPath) names(interaction, application discord.Snowflake) bool {
+	if p.callback {
+		return p.id == interaction
+	}
+	return p.id == application
+}
+
+// senderOfAnswer authenticates a request by its interaction's token. Discord itself requires no more, and only a
+// receiver of the interaction has the token. If a worker and clients may all have got it, the address decides.
+func (h *Handler) senderOfAnswer(r *http.Request, p interactionPath, now time.Time) (c client, ok bool) {
+	c, ok = h.clientOfInteraction(p, now)
+	if h.o.Workers == nil {
+		return c, ok
+	}
+	worker, found := h.o.Workers.FindAnswerer(r, p.token)
+	mayBeWorker := found && p.names(worker.Interaction.ID, worker.Interaction.Application)
+	if mayBeWorker && (worker.IsAtSource || !ok) {
+		return client{Client: worker.Client}, true
+	}
+	return c, ok
+}
+
+// clientOfInteraction is senderOfAnswer for the bot's clients.
 func (h *Handler) clientOfInteraction(p interactionPath, now time.Time) (c client, ok bool) {
 	h.o.Backend.View(func(st *fsm.State) {
 		for _, name := range st.BotNames() {
@@ -58,12 +81,8 @@ func (h *Handler) clientOfInteraction(p interactionPath, now time.Time) (c clien
 			if !known {
 				continue
 			}
-			want := in.Application
-			if p.callback {
-				want = in.ID
-			}
 			isLive := now.UnixMilli() < in.At+fsm.InteractionLife
-			ok = p.id == want && isLive && b.AnyClientKey(fsm.RightREST)
+			ok = p.names(in.ID, in.Application) && isLive && b.AnyClientKey(fsm.RightREST)
 			if ok {
 				c.Client = clients.Client{
 					Bot: name, Rights: fsm.RightREST, Hash: clients.HashKey("interactions of " + name),

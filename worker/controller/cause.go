@@ -54,7 +54,7 @@ func (x *request) addToStory(res *http.Response, err error) {
 	if errors.Is(err, protocol.ErrStopped) {
 		runs.refusedRequest.Store(true)
 	}
-	for _, sent := range x.observer.endedRequests() {
+	for _, sent := range x.withRefusal(x.observer.endedRequests(), res, err) {
 		discordRefused := sent.Method == x.out.Method && sent.Status >= http.StatusBadRequest
 		if discordRefused && isSuccess(res) {
 			// The request was a repeat, for which the program gets a success. The story shows what the program got.
@@ -62,14 +62,20 @@ func (x *request) addToStory(res *http.Response, err error) {
 			sent.Code = 0
 			sent.Remembered = true
 		}
-		if runs.addRequest(cause, sent, "") {
-			continue
-		}
-		if e := x.host.recentEvent(x.copy.ref.Bot, cause); e != nil {
-			runs.recordLate(e, story.Run{Began: sent.Began, Took: sent.Took, Requests: []story.Request{sent}})
-		} else {
-			runs.noteBackgroundRequest(sent)
-		}
+		runs.recordRequest(cause, sent)
+	}
+}
+
+// recordRequest adds a request that has ended to the story of the event at the position cause. Without such an event,
+// only the list of errors gets it.
+func (r *runs) recordRequest(cause uint64, sent story.Request) {
+	if r.addRequest(cause, sent, "") {
+		return
+	}
+	if e := r.recentEvent(cause); e != nil {
+		r.recordLate(e, story.Run{Began: sent.Began, Took: sent.Took, Requests: []story.Request{sent}})
+	} else {
+		r.noteBackgroundRequest(sent)
 	}
 }
 

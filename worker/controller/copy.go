@@ -111,10 +111,15 @@ func (h *Host) addWorker(decisions *protocol.WorkerCopy, supervisor *peer, key s
 		c.runs.part = decisions.Shards.String()
 	}
 	c.noteStart()
-	h.o.Keys.Add(clients.Client{
-		Bot: c.ref.Bot, Name: fsm.WorkerConsumer, Rights: fsm.RightEvents | fsm.RightREST, Hash: hash, Copy: c.id,
-	})
+	h.o.Keys.Add(c.client())
 	return c
+}
+
+// client returns the owner of the key of a worker's copy.
+func (c *Copy) client() clients.Client {
+	return clients.Client{
+		Bot: c.ref.Bot, Name: fsm.WorkerConsumer, Rights: fsm.RightEvents | fsm.RightREST, Hash: c.keyHash, Copy: c.id,
+	}
 }
 
 // noteSlowStart warns of a program that isn't ready after the start timeout, and is left running. Host.mu is held.

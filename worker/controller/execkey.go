@@ -24,8 +24,11 @@ func (h *Host) NewExecKey(ctx context.Context, bot string) (key string, revoke f
 		user = h.fetchUser(ctx, bot)
 	}
 	key, hash := trust.NewClientKey(user)
-	h.o.Keys.Add(clients.Client{
-		Bot: bot, Name: "exec", Rights: fsm.RightEvents | fsm.RightREST, Hash: hash, IsExec: true,
-	})
-	return key, func() { h.o.Keys.Remove(hash) }
+	exec := clients.Client{Bot: bot, Name: "exec", Rights: fsm.RightEvents | fsm.RightREST, Hash: hash, IsExec: true}
+	h.o.Keys.Add(exec)
+	h.locked(func() { h.execs[hash] = exec })
+	return key, func() {
+		h.o.Keys.Remove(hash)
+		h.locked(func() { delete(h.execs, hash) })
+	}
 }

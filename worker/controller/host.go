@@ -99,6 +99,10 @@ type Host struct {
 	lineages map[fsm.ConsumerRef]*lineage
 	// calls has the actions that are under way in goroutines, each with the function that cancels it.
 	calls map[*protocol.Call]context.CancelFunc
+	// execs has the execs that are running, by the hashes of their keys. They run at ownSource, which is the source of
+	// the supervisor in the node's own process.
+	execs     map[[32]byte]clients.Client
+	ownSource source
 }
 
 const (
@@ -122,6 +126,7 @@ func New(o Options) *Host {
 		lineages: map[fsm.ConsumerRef]*lineage{},
 		copies:   map[uint64]*Copy{},
 		calls:    map[*protocol.Call]context.CancelFunc{},
+		execs:    map[[32]byte]clients.Client{},
 	}
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	h.wg.Go(h.loop)

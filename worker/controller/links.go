@@ -57,6 +57,9 @@ func (h *Host) ServeSupervisor(w http.ResponseWriter, r *http.Request, wrongKey 
 	var s *protocol.Supervisor
 	registered := h.registerLink(func() bool {
 		s = h.protocol.Connect(p, protocol.Key{Bot: client.Bot, Hash: client.Hash}, *hello.Settings)
+		if client.Bot == "" {
+			h.ownSource = p.source
+		}
 		return s != nil
 	})
 	if !registered {
@@ -237,6 +240,7 @@ func (h *Host) registerLink(add func() bool) (ok bool) {
 // Host.mu.
 type peer struct {
 	conn   *link.Conn
+	source source
 	unsent chan link.Message
 	closed <-chan struct{}
 	close  context.CancelFunc
@@ -254,7 +258,10 @@ func (h *Host) accept(w http.ResponseWriter, r *http.Request) (p *peer, hello li
 	}
 	ctx, cancel := context.WithCancel(h.ctx)
 	context.AfterFunc(ctx, func() { _ = conn.Close() })
-	return &peer{conn: conn, unsent: make(chan link.Message, maxUnsent), closed: ctx.Done(), close: cancel}, hello, true
+	p = &peer{
+		conn: conn, source: sourceOf(r), unsent: make(chan link.Message, maxUnsent), closed: ctx.Done(), close: cancel,
+	}
+	return p, hello, true
 }
 
 // send queues a message. If the queue is full, it closes the link instead.

@@ -23,6 +23,8 @@ type Request struct {
 	HasIdempotencyKey bool
 	// Next is the bot's transport to Discord. It keeps the rate limits, adds nonces and remembers answers.
 	Next http.RoundTripper
+	// RefusalFor returns the response that the program gets for an error of Send. It may be nil.
+	RefusalFor func(error) Refusal
 }
 
 // Send takes a request through all its steps, and returns the response for the program. It may refuse the request of a
@@ -35,7 +37,9 @@ type Request struct {
 // worker/protocol, which makes the node's decisions about workers.
 func (h *Host) Send(r Request) (res *http.Response, err error) {
 	r.Next = h.hideDeferrals(r)
-	x := &request{host: h, bot: r.Client.Bot, route: r.Route, out: r.Request, transport: r.Next}
+	x := &request{
+		host: h, bot: r.Client.Bot, route: r.Route, out: r.Request, transport: r.Next, refusalFor: r.RefusalFor,
+	}
 	defer x.cleanUpAfterPanic()
 	write := x.findWrite(r.Client)
 
@@ -121,7 +125,7 @@ func (h *Host) Send(r Request) (res *http.Response, err error) {
 		res, err = x.adaptResult(res, err)
 		x.detachFromCopy()
 
-		// 12. Add everything that was sent to the story of the event.
+		// 12. Add everything that was sent, and the node's own refusal, to the story of the event.
 		x.addToStory(res, err)
 	}
 
@@ -164,6 +168,8 @@ type request struct {
 	out *http.Request
 	// transport sends out, and the requests that rest.Late makes in its place.
 	transport http.RoundTripper
+	// refusalFor is Request.RefusalFor.
+	refusalFor func(error) Refusal
 
 	// These fields are set only for the request of a copy.
 	copy     *Copy

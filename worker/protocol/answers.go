@@ -178,3 +178,6 @@ func (h *Host) EndAnswer(in *Interaction, a Answer, taken bool) {
 // NoteWebhookWrite records that Discord has accepted an edit, a follow-up or a deletion for an interaction. That ends
 // the program's deferral, if there was one.
 func (in *Interaction) NoteWebhookWrite() { in.hasWebhookWrite = true }
+
+// NoteRefusedAnswer records that the node itself has refused an answer. The program then isn't reported for giving none.
+func (in *Interaction) NoteRefusedAnswer() { in.hasRefusedAnswer = true }

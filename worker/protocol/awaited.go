@@ -98,7 +98,8 @@ func (r *interactionRuns) updateAwaited() {
 	}
 }
 
-// judgeAnswer reports an interaction whose time for an answer is up, unless it has one or its listener has thrown.
+// judgeAnswer reports an interaction whose time for an answer is up, unless it has one, its listener has thrown, or the
+// node has refused its answer.
 func (r *interactionRuns) judgeAnswer(in *awaitedAnswer) {
 	at := r.host.at
 	mayStillBeAnswered := in.userWaits(at) && millis(at.Wall-in.readAt) < deferredLife
@@ -107,7 +108,8 @@ func (r *interactionRuns) judgeAnswer(in *awaitedAnswer) {
 	}
 	in.isJudged = true
 	isAnswerOnItsWay := in.run.answers > 0 && !in.Answered()
-	if !in.hasAnswer() && !isAnswerOnItsWay && in.run.stage != endedWithError {
+	hasOtherError := in.run.stage == endedWithError || in.hasRefusedAnswer
+	if !in.hasAnswer() && !isAnswerOnItsWay && !hasOtherError {
 		r.host.emit(NeverAnswered{Copy: r.ID, Interaction: in.Interaction})
 	}
 }

@@ -37,6 +37,14 @@ func (c *WorkerCopy) Identify() (first, withoutAddon bool, err error) {
 	return true, true, nil
 }
 
+// LacksAddon reports whether the program has logged in without an add-on, or may yet do so.
+func (c *WorkerCopy) LacksAddon() bool {
+	if c.cursor.isSet() {
+		return !c.addons.reportEvents()
+	}
+	return len(c.addons.links) == 0 && !c.Standby
+}
+
 // MaxMessages returns how many messages the copy's library caches, or 0 if that is unknown.
 func (c *WorkerCopy) MaxMessages() int { return c.addons.maxMessages }
 

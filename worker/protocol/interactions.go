@@ -29,6 +29,8 @@ type Interaction struct {
 	answer firstAnswer
 	// hasWebhookWrite is explained at NoteWebhookWrite.
 	hasWebhookWrite bool
+	// hasRefusedAnswer is explained at NoteRefusedAnswer.
+	hasRefusedAnswer bool
 	// deferred means that this node has seen a deferral in the interaction's record.
 	deferred bool
 	// firstEarlyClickAt is when the first click came that had to wait for this interaction's listener; 0 if none has.
@@ -42,6 +44,14 @@ func (in *Interaction) WasDeferred() bool { return in.deferred }
 
 // Answered reports whether a first answer has succeeded at this node.
 func (in *Interaction) Answered() bool { return in.answer.stage == answerAccepted }
+
+// RunnerID returns the id of the copy that has last begun the interaction at this node, or 0. It may have ended.
+func (in *Interaction) RunnerID() uint64 {
+	if in.run.copy == nil {
+		return 0
+	}
+	return in.run.copy.ID
+}
 
 // botInteractions are the recent interactions of a bot that has a worker, or a client key with fsm.RightDefer.
 type botInteractions struct {

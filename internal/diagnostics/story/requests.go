@@ -62,3 +62,7 @@ func (l *Requests) CopyTo(run *Run) (waits Wait) {
 	}
 	return waits
 }
+
+// RefusedByNode reports whether the node itself has refused a worker's request. Status and Code are then those of the
+// node's response, and Err is the cause.
+func (q *Request) RefusedByNode() bool { return q.Status != 0 && q.Err != "" }

@@ -212,7 +212,7 @@ type Request struct {
 	Status, Code int
 	// Field is the first field of the body that Discord found invalid, such as "embeds.0.title".
 	Field string `json:",omitempty"`
-	// Err says why no response came, or why the request wasn't sent.
+	// Err says why no response came, or why the request wasn't sent. See also RefusedByNode.
 	Err string
 	// Remembered says that the response is the node's: it has repeated an earlier refusal or response, or Discord has
 	// refused the request because an earlier one had its effect.
