@@ -25,11 +25,11 @@ var effects = map[string]effect{
 	"GUILD_EMOJIS_UPDATE":   {true, func(c *applier, e *event) { c.replaceAll(Emojis, e.guild, e.emojis) }},
 	"GUILD_STICKERS_UPDATE": {true, func(c *applier, e *event) { c.replaceAll(Stickers, e.guild, e.stickers) }},
 	"GUILD_ROLE_CREATE":     {true, func(c *applier, e *event) { c.roleWrite(e, replace) }},
-	"GUILD_ROLE_UPDATE":     {true, func(c *applier, e *event) { c.roleWrite(e, overlay) }},
-	"GUILD_ROLE_DELETE":     {true, func(c *applier, e *event) { c.drop(Roles, key{e.guild, jsonscan.ID(e.roleID)}) }},
+	"GUILD_ROLE_UPDATE":     {true, (*applier).roleUpdate},
+	"GUILD_ROLE_DELETE":     {true, (*applier).roleDelete},
 
 	"CHANNEL_CREATE":                  {true, func(c *applier, e *event) { c.channelWrite(e, replace) }},
-	"CHANNEL_UPDATE":                  {true, func(c *applier, e *event) { c.channelWrite(e, overlay) }},
+	"CHANNEL_UPDATE":                  {true, (*applier).channelUpdate},
 	"CHANNEL_DELETE":                  {true, (*applier).channelDelete},
 	"CHANNEL_PINS_UPDATE":             {true, (*applier).channelPins},
 	"CHANNEL_INFO":                    {true, (*applier).channelInfo},
@@ -44,7 +44,7 @@ var effects = map[string]effect{
 	"THREAD_MEMBERS_UPDATE": {true, (*applier).threadMembers},
 
 	"GUILD_MEMBER_ADD":    {true, (*applier).memberAdd},
-	"GUILD_MEMBER_UPDATE": {true, func(c *applier, e *event) { c.member(e.guild, e.user, e.d, overlay) }},
+	"GUILD_MEMBER_UPDATE": {true, (*applier).memberUpdate},
 	"GUILD_MEMBER_REMOVE": {true, (*applier).memberRemove},
 	"GUILD_MEMBERS_CHUNK": {true, (*applier).membersChunk},
 	"GUILD_BAN_ADD":       {true, (*applier).banAdd},
@@ -55,7 +55,7 @@ var effects = map[string]effect{
 	"VOICE_STATE_UPDATE":  {true, (*applier).voiceUpdate},
 
 	"GUILD_SCHEDULED_EVENT_CREATE": {true, func(c *applier, e *event) { c.ownID(ScheduledEvents, e, replace) }},
-	"GUILD_SCHEDULED_EVENT_UPDATE": {true, func(c *applier, e *event) { c.ownID(ScheduledEvents, e, overlay) }},
+	"GUILD_SCHEDULED_EVENT_UPDATE": {true, (*applier).scheduledEventUpdate},
 	"GUILD_SCHEDULED_EVENT_DELETE": {true, func(c *applier, e *event) {
 		c.drop(ScheduledEvents, key{e.guild, e.id})
 	}},
@@ -80,7 +80,7 @@ var effects = map[string]effect{
 
 	"MESSAGE_CREATE":                {apply: (*applier).messageCreate},
 	"MESSAGE_UPDATE":                {apply: (*applier).messageUpdate},
-	"MESSAGE_DELETE":                {apply: func(c *applier, e *event) { c.drop(Messages, key{e.channel, e.id}) }},
+	"MESSAGE_DELETE":                {apply: func(c *applier, e *event) { c.messageDelete(e, e.id) }},
 	"MESSAGE_DELETE_BULK":           {apply: (*applier).messageDeleteBulk},
 	"MESSAGE_REACTION_ADD":          {apply: (*applier).reactionAdd},
 	"MESSAGE_REACTION_REMOVE":       {apply: (*applier).reactionRemove},
@@ -93,7 +93,7 @@ type applier struct {
 	writer
 	ev      event
 	effects Effects // set by Follow; not part of the state
-	// selfID is the id in parsedSelf, which is the bot's own user as IsOwnMessage has last seen it.
+	// selfID is the id in parsedSelf, which is the bot's own user as ownUserID has last seen it.
 	parsedSelf string
 	selfID     uint64
 }
@@ -170,6 +170,16 @@ func skipUser(name []byte) bool { return string(name) == "member" }
 func skipThread(name []byte) bool {
 	switch string(name) {
 	case "guild_id", "newly_created":
+		return true
+	}
+	return false
+}
+
+// skipOwnMembership leaves the bot's membership of a thread as a GUILD_CREATE has it. A library would take the guild
+// member inside for the present one.
+func skipOwnMembership(name []byte) bool {
+	switch string(name) {
+	case "guild_id", "id", "user_id", "member", "presence":
 		return true
 	}
 	return false

@@ -6,6 +6,11 @@ import (
 	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
+// channelUpdate changes a channel.
+func (c *applier) channelUpdate(e *event) {
+	c.changeAccess(e.guild, func() { c.channelWrite(e, overlay) })
+}
+
 // channelDelete removes a channel with its threads.
 func (c *applier) channelDelete(e *event) {
 	if c.ofThread(e) {
@@ -151,29 +156,35 @@ func (c *applier) threadMember(guild, thread uint64, member []byte) {
 	if !c.tables[Threads].recs.has(key{guild, thread}) {
 		return
 	}
-	member = jsonscan.Merge(nil, nil, member, skipGuildID)
+	skip := skipGuildID
+	if c.effects.Implied {
+		skip = skipOwnMembership
+	}
+	member = jsonscan.Merge(nil, nil, member, skip)
 	patch := object("member", member)
 	c.store(Threads, key{guild, thread}, patch, amend, noFields)
 }
 
-// threadMembers stores a thread's member count and added members, and drops the bot's own
-// membership if the bot was removed.
+// threadMembers stores a thread's member count and added members, and whether the bot itself is a member.
 func (c *applier) threadMembers(e *event) {
 	k := key{e.guild, e.id}
 	if e.memberCount != nil {
 		patch := object("member_count", e.memberCount)
 		c.store(Threads, k, patch, amend, noFields)
 	}
+	self := c.ownUserID()
 	_ = jsonscan.Elements(e.addedMembers, func(val []byte) bool {
 		member := jsonscan.Get(val, "member")
 		c.member(e.guild, jsonscan.Get(member, "user"), member, overlay)
+		if c.effects.Implied && self != 0 && jsonscan.ID(jsonscan.Get(val, "user_id")) == self {
+			c.threadMember(e.guild, e.id, val)
+		}
 		return true
 	})
-	self := idOf(c.Self())
 	_ = jsonscan.Elements(e.removedIDs, func(id []byte) bool {
 		if r, ok := c.tables[Threads].recs.get(k); ok && self != 0 && jsonscan.ID(id) == self {
 			rest := jsonscan.Merge(nil, nil, r.json(), func(name []byte) bool { return string(name) == "member" })
-			c.store(Threads, k, rest, replace, noFields)
+			c.changeAccess(e.guild, func() { c.store(Threads, k, rest, replace, noFields) })
 		}
 		return true
 	})

@@ -118,8 +118,10 @@ func (c *applier) replaceLists(guild uint64, e *event) {
 // guildUpdate changes a guild that is cached.
 func (c *applier) guildUpdate(e *event) {
 	if c.inGuild(e.id) {
-		c.store(Guilds, key{e.id, 0}, e.d, amend, skipGuild)
-		c.replaceLists(e.id, e)
+		c.changeAccess(e.id, func() {
+			c.store(Guilds, key{e.id, 0}, e.d, amend, skipGuild)
+			c.replaceLists(e.id, e)
+		})
 	}
 }
 
@@ -214,6 +216,25 @@ func (c *applier) roleWrite(e *event, m writeMode) {
 	if id := idOf(e.role); id != 0 {
 		c.store(Roles, key{e.guild, id}, e.role, m, skipGuildID)
 	}
+}
+
+// roleUpdate changes a role.
+func (c *applier) roleUpdate(e *event) {
+	c.changeAccess(e.guild, func() { c.roleWrite(e, overlay) })
+}
+
+// roleDelete removes a role.
+func (c *applier) roleDelete(e *event) {
+	c.changeAccess(e.guild, func() { c.drop(Roles, key{e.guild, jsonscan.ID(e.roleID)}) })
+}
+
+// scheduledEventUpdate changes a scheduled event.
+func (c *applier) scheduledEventUpdate(e *event) {
+	if c.effects.Implied && hasEnded(e.status) {
+		c.drop(ScheduledEvents, key{e.guild, e.id})
+		return
+	}
+	c.ownID(ScheduledEvents, e, overlay)
 }
 
 // soundWrite writes the soundboard sound of an event.

@@ -60,6 +60,17 @@ func (c *applier) memberAdd(e *event) {
 	c.member(e.guild, e.user, e.d, replace)
 }
 
+// memberUpdate changes a member.
+func (c *applier) memberUpdate(e *event) {
+	id := idOf(e.user)
+	write := func() { c.memberOf(e.guild, id, e.user, e.d, overlay) }
+	if id == c.ownUserID() {
+		c.changeAccess(e.guild, write)
+	} else {
+		write()
+	}
+}
+
 // memberRemove removes what is cached of a user in a guild.
 func (c *applier) memberRemove(e *event) {
 	id := idOf(e.user)

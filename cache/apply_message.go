@@ -12,6 +12,7 @@ func (c *applier) messageCreate(e *event) {
 		return
 	}
 	c.messageUsers(e)
+	c.countThreadMessage(e)
 	c.setLastMessage(e.channel, e.id)
 	if e.id != 0 && e.channel != 0 {
 		c.store(Messages, key{e.channel, e.id}, e.d, replace, noFields)
@@ -22,12 +23,18 @@ func (c *applier) messageCreate(e *event) {
 // and may be called only by the goroutine that applies events.
 func (c *Cache) IsOwnMessage(d, slices []byte) bool {
 	by := c.by
-	if by.parsedSelf != c.stores.self {
-		by.parsedSelf = c.stores.self
-		by.selfID = uint64(c.SelfID())
-	}
 	defer by.ev.clear()
-	return by.selfID != 0 && by.ev.read(d, slices) && by.ev.idOfAuthor() == by.selfID
+	self := by.ownUserID()
+	return self != 0 && by.ev.read(d, slices) && by.ev.idOfAuthor() == self
+}
+
+// ownUserID is SelfID, but parses the bot's user only after it has changed.
+func (c *applier) ownUserID() uint64 {
+	if c.parsedSelf != c.stores.self {
+		c.parsedSelf = c.stores.self
+		c.selfID = uint64(c.SelfID())
+	}
+	return c.selfID
 }
 
 // ephemeral reports whether a message is shown to one user only. Such messages
@@ -72,9 +79,15 @@ func (c *applier) userSeen(guild, id uint64, user, member []byte) {
 // messageDeleteBulk removes messages of a channel.
 func (c *applier) messageDeleteBulk(e *event) {
 	_ = jsonscan.Elements(e.ids, func(id []byte) bool {
-		c.drop(Messages, key{e.channel, jsonscan.ID(id)})
+		c.messageDelete(e, jsonscan.ID(id))
 		return true
 	})
+}
+
+// messageDelete removes a message of the event's channel.
+func (c *applier) messageDelete(e *event, message uint64) {
+	c.drop(Messages, key{e.channel, message})
+	c.uncountThreadMessage(e, message)
 }
 
 // setLastMessage records the last message of a cached channel or thread. Discord announces a channel's last message

@@ -19,6 +19,8 @@ var changed = map[string]change{
 	"USER_UPDATE":                   {kindCount, func(c *Cache, _ *event) ([]byte, bool) { return c.Self(), true }},
 	"GUILD_UPDATE":                  {Guilds, guildBefore},
 	"GUILD_DELETE":                  {Guilds, guildBefore},
+	"GUILD_EMOJIS_UPDATE":           wholeList(Emojis),
+	"GUILD_STICKERS_UPDATE":         wholeList(Stickers),
 	"GUILD_ROLE_UPDATE":             inGuild(Roles, func(e *event) uint64 { return idOf(e.role) }),
 	"GUILD_ROLE_DELETE":             inGuild(Roles, func(e *event) uint64 { return jsonscan.ID(e.roleID) }),
 	"CHANNEL_UPDATE":                {Channels, channelBefore},
@@ -49,23 +51,37 @@ func KindBefore(name string) (Kind, bool) {
 
 // Before returns the cached object that an update or delete event is about to change, in Discord's form, or nil. It is
 // called before Apply, so that a handler can be shown both the old object and the event. For a bulk deletion it returns
-// a list of the cached messages.
+// a list of the cached messages, and for an update of a guild's emojis or stickers the whole list. It may be called only
+// by the goroutine that applies events.
 func (c *Cache) Before(name string, d []byte) []byte {
 	ch, ok := changed[name]
 	if !ok {
 		return nil
 	}
-	e := new(event) // Before doesn't use the applier's event, because it is a read, and reads may run concurrently.
+	e := &c.by.ev
+	defer e.clear()
 	if !e.scan(d) {
 		return nil
 	}
-	obj, _ := ch.find(c, e)
+	obj, ok := ch.find(c, e)
+	if ok && !c.by.effects.WholeBefore && mayNameGuild(ch.kind) {
+		return jsonscan.Merge(nil, nil, obj, skipGuildID)
+	}
 	return obj
+}
+
+// mayNameGuild reports whether the result of a change's find may have a guild_id that isn't stored. A channel event may
+// be about a thread.
+func mayNameGuild(kind Kind) bool {
+	if kind == Channels {
+		return true
+	}
+	return kind < kindCount && namesGuild[kind]
 }
 
 // before returns a cached object.
 func (c *Cache) before(kind Kind, a, b uint64) ([]byte, bool) {
-	return c.object(kind, discord.Snowflake(a), discord.Snowflake(b))
+	return c.Object(kind, Ref{discord.Snowflake(a), discord.Snowflake(b)})
 }
 
 // idOf returns the id of an object.
@@ -82,6 +98,16 @@ func memberBefore(c *Cache, e *event) ([]byte, bool) {
 // inGuild describes the change of an object that is cached by its guild and an id.
 func inGuild(kind Kind, id func(*event) uint64) change {
 	return change{kind, func(c *Cache, e *event) ([]byte, bool) { return c.before(kind, e.guild, id(e)) }}
+}
+
+// wholeList describes the change of all objects of a kind in a guild.
+func wholeList(kind Kind) change {
+	return change{kind, func(c *Cache, e *event) ([]byte, bool) {
+		if !c.by.effects.WholeBefore || c.tables[kind].policy.Mode == Off {
+			return nil, false
+		}
+		return c.appendList(nil, kind, e.guild), true
+	}}
 }
 
 func eventID(e *event) uint64 { return e.id }

@@ -15,7 +15,7 @@ func TestQueries(t *testing.T) {
 	same(t, "guild", obj(c.Guild(100)), `{"id":"100","name":"full","member_count":2,"future":{"field":1}}`)
 	same(t, "role", obj(c.Role(100, 401)), `{"id":"401","name":"admin"}`)
 	same(t, "channel", obj(c.Channel(201)), `{"id":"201","type":0,"name":"general","last_message_id":"60"}`)
-	same(t, "thread", obj(c.Channel(301)), `{"id":"301","parent_id":"201","name":"a thread"}`)
+	same(t, "thread", obj(c.Channel(301)), `{"id":"301","guild_id":"100","parent_id":"201","name":"a thread"}`)
 	same(t, "no channel", obj(c.Channel(999)), "")
 	same(t, "member", obj(c.Member(100, 1)), `{"roles":["401"],"nick":null}`)
 	same(t, "member with user", obj(c.MemberWithUser(100, 1)), `{"user":{"id":"1","username":"ann"},"roles":["401"],"nick":null}`)

@@ -160,7 +160,8 @@ var exported = []struct {
 // guildCreated returns the d of a guild's GUILD_CREATE. The list of a kind that is off is left out,
 // since an empty list would claim that the guild has none.
 func (c *Cache) guildCreated(guild uint64) []byte {
-	out := c.openGuild(nil, guild, func(kind Kind) show {
+	object, _ := c.Guild(discord.Snowflake(guild))
+	out := c.openGuild(nil, guild, object, func(kind Kind) show {
 		if c.tables[kind].policy.Mode == Off {
 			return showNot
 		}

@@ -58,9 +58,9 @@ func TestFreezeWhileApplying(t *testing.T) {
 			for range 50 {
 				lock.RLock()
 				f := c.Freeze()
-				want := string(c.AppendGuildCreate(nil, frozenGuild, GuildView{Members: AllMembers, Presences: true, VoiceStates: true}))
+				want := string(c.AppendGuildCreate(nil, frozenGuild, GuildView{Members: AllMembers, Presences: true}))
 				lock.RUnlock()
-				if got := string(f.AppendGuildCreate(nil, frozenGuild, GuildView{Members: AllMembers, Presences: true, VoiceStates: true})); got != want {
+				if got := string(f.AppendGuildCreate(nil, frozenGuild, GuildView{Members: AllMembers, Presences: true})); got != want {
 					t.Error("it has changed")
 					return
 				}
@@ -84,10 +84,10 @@ func TestAppendGuildCreate(t *testing.T) {
 		view                       GuildView
 		members, presences, voices int
 	}{
-		"nobody":               {GuildView{}, 0, 0, 0},
-		"all":                  {GuildView{Members: AllMembers, VoiceStates: true}, 6, 0, 1},
-		"in use":               {GuildView{Members: MembersInUse}, 2, 0, 0},
-		"in use, or seen here": {GuildView{Members: MembersInUse, Presences: true}, 3, 1, 0},
+		"nobody":               {GuildView{}, 0, 0, 1},
+		"all":                  {GuildView{Members: AllMembers}, 6, 0, 1},
+		"in use":               {GuildView{Members: MembersInUse}, 2, 0, 1},
+		"in use, or seen here": {GuildView{Members: MembersInUse, Presences: true}, 3, 1, 1},
 	} {
 		var g struct {
 			ID, Name  string

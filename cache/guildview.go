@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/botnode/botnode/discord"
@@ -23,19 +24,22 @@ const (
 type GuildView struct {
 	Members   MemberChoice
 	Presences bool
-	// VoiceStates includes the voice states. Without it, their list is empty.
-	VoiceStates bool
-	// Newest, if set, makes AllMembers leave out the members who may have left unseen, unless Newest has seen them
-	// since. It is the same cache, or a later state of it.
+	// Newest, if set, is asked about the members who may have left or changed unseen. AllMembers lists them as Newest
+	// has them, and only if it has seen them since. It is the same cache, or a later state of it.
 	Newest *Cache
+	// Large, if set, replaces the field "large", which Discord has set for the node's own session.
+	Large *bool
 }
 
 // AppendGuildCreate appends the d of a GUILD_CREATE for a cached guild. The list of a kind that is
 // off is empty, since libraries expect every list.
 func (c *Cache) AppendGuildCreate(dst []byte, guild discord.Snowflake, view GuildView) []byte {
-	dst = c.openGuild(dst, uint64(guild), func(kind Kind) show {
-		notWanted := kind == VoiceStates && !view.VoiceStates
-		if notWanted || c.tables[kind].policy.Mode == Off {
+	object, _ := c.Guild(guild)
+	if view.Large != nil {
+		object = WithLarge(object, *view.Large)
+	}
+	dst = c.openGuild(dst, uint64(guild), object, func(kind Kind) show {
+		if c.tables[kind].policy.Mode == Off {
 			return showEmpty
 		}
 		return showAll
@@ -44,14 +48,18 @@ func (c *Cache) AppendGuildCreate(dst []byte, guild discord.Snowflake, view Guil
 	dst = append(dst, `,"unavailable":false,"presences":[`...)
 	if view.Presences {
 		for _, o := range c.GuildPresences(guild) {
-			dst = appendElement(dst, o)
+			dst = appendElement(dst, c.withCurrentUser(Presences, o))
 		}
 	}
 	dst = append(dst, `],"members":[`...)
 	switch view.Members {
 	case AllMembers:
 		for user, o := range c.GuildMembersWithUsers(guild, 0) {
-			if view.Newest == nil || !c.Unverified(guild, user) || view.Newest.isVerifiedMember(guild, user) {
+			isListed := true
+			if view.Newest != nil && c.Unverified(guild, user) {
+				o, isListed = view.Newest.verifiedMember(guild, user)
+			}
+			if isListed {
 				dst = appendElement(dst, o)
 			}
 		}
@@ -62,9 +70,43 @@ func (c *Cache) AppendGuildCreate(dst []byte, guild discord.Snowflake, view Guil
 	return append(dst, "]}"...)
 }
 
-// isVerifiedMember reports whether a member is cached, and can't have left unseen.
-func (c *Cache) isVerifiedMember(guild, user discord.Snowflake) bool {
-	return c.tables[Members].recs.has(key{uint64(guild), uint64(user)}) && !c.Unverified(guild, user)
+// WithLarge sets the field "large" in a guild's object, or in the d of its GUILD_CREATE, if it has that field.
+func WithLarge(guild []byte, isLarge bool) []byte {
+	if wasLarge, hasField := jsonscan.Bool(jsonscan.Get(guild, "large")); !hasField || wasLarge == isLarge {
+		return guild
+	}
+	return jsonscan.Merge(nil, guild, object("large", strconv.AppendBool(nil, isLarge)), nil)
+}
+
+// verifiedMember returns a member with its user, unless the member may have left unseen.
+func (c *Cache) verifiedMember(guild, user discord.Snowflake) ([]byte, bool) {
+	if c.Unverified(guild, user) {
+		return nil, false
+	}
+	return c.MemberWithUser(guild, user)
+}
+
+// userFields names the field in which an object of a kind may have a copy of a user.
+var userFields = [kindCount]string{
+	Emojis: "user", Stickers: "user", SoundboardSounds: "user", Presences: "user", ScheduledEvents: "creator",
+}
+
+// withCurrentUser brings the copy of a user inside an object up to date. A library would put an old one into its cache
+// of users.
+func (c *Cache) withCurrentUser(kind Kind, obj []byte) []byte {
+	if userFields[kind] == "" {
+		return obj
+	}
+	old := jsonscan.Get(obj, userFields[kind])
+	if !slices.Contains(old, ',') { // there is no user, or only its id
+		return obj
+	}
+	current, isCached := c.User(discord.Snowflake(idOf(old)))
+	if !isCached {
+		return obj
+	}
+	isNotInOld := func(name []byte) bool { return jsonscan.Get(old, string(name)) == nil }
+	return jsonscan.Merge(nil, obj, object(userFields[kind], jsonscan.Merge(nil, old, current, isNotInOld)), nil)
 }
 
 // appendInUse appends the members that MembersInUse stands for to a JSON array whose closing bracket is still missing.
@@ -100,10 +142,10 @@ const (
 	showAll
 )
 
-// openGuild appends a guild's JSON object with the lists in the table exported, but without the closing brace.
-func (c *Cache) openGuild(dst []byte, guild uint64, shows func(Kind) show) []byte {
-	object, ok := c.Guild(discord.Snowflake(guild))
-	if !ok || len(object) <= len("{}") {
+// openGuild appends a guild's JSON object with the lists in the table exported, but without the closing brace. object
+// is nil if the guild's own fields aren't cached.
+func (c *Cache) openGuild(dst []byte, guild uint64, object []byte, shows func(Kind) show) []byte {
+	if len(object) <= len("{}") {
 		object = []byte(`{"id":"` + strconv.FormatUint(guild, 10) + `"}`)
 	}
 	dst = append(dst, object[:len(object)-1]...)
@@ -112,15 +154,23 @@ func (c *Cache) openGuild(dst []byte, guild uint64, shows func(Kind) show) []byt
 		if how == showNot {
 			continue
 		}
-		dst = append(dst, `,"`+list.name+`":[`...)
+		dst = append(dst, `,"`+list.name+`":`...)
 		if how == showAll {
-			for _, o := range c.GuildList(list.kind, discord.Snowflake(guild), 0) {
-				dst = appendElement(dst, o)
-			}
+			dst = c.appendList(dst, list.kind, guild)
+		} else {
+			dst = append(dst, "[]"...)
 		}
-		dst = append(dst, ']')
 	}
 	return dst
+}
+
+// appendList appends a JSON array of a guild's objects of a kind.
+func (c *Cache) appendList(dst []byte, kind Kind, guild uint64) []byte {
+	dst = append(dst, '[')
+	for _, o := range c.GuildList(kind, discord.Snowflake(guild), 0) {
+		dst = appendElement(dst, c.withCurrentUser(kind, o))
+	}
+	return append(dst, ']')
 }
 
 // HomeGuilds walks the guilds that the bot is in, of all its shards, and says

@@ -54,6 +54,14 @@ func DefaultPolicies() Policies {
 	return p
 }
 
+// GuildPolicies returns the policies that keep all that a GUILD_CREATE has, without bounds.
+func GuildPolicies() Policies {
+	p := DefaultPolicies()
+	p[Members] = Policy{Mode: On}
+	p[Presences] = Policy{Mode: On}
+	return p
+}
+
 // exceeded reports whether count or bytes is over the policy's bounds.
 func (p Policy) exceeded(count int, bytes int64) bool {
 	if p.Mode != Bounded {

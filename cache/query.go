@@ -18,12 +18,44 @@ func (c *Cache) object(kind Kind, a, b discord.Snowflake) ([]byte, bool) {
 	return r.json(), true
 }
 
-// Object returns an object as it is stored.
+// namesGuild marks the kinds whose objects have a guild_id wherever Discord sends them, even inside their guild. The
+// cache stores them without it, and puts it back when they are read.
+var namesGuild = [kindCount]bool{
+	Threads: true, Stickers: true, StageInstances: true, ScheduledEvents: true, SoundboardSounds: true,
+}
+
+// withGuildID splices the guild's id into a stored object, if objects of its kind have one.
+func withGuildID(kind Kind, guild uint64, obj []byte) []byte {
+	if !namesGuild[kind] || obj == nil {
+		return obj
+	}
+	return prependField(obj, "guild_id", quotedID(guild))
+}
+
+// quotedID returns an id as Discord writes it.
+func quotedID(id uint64) string { return `"` + strconv.FormatUint(id, 10) + `"` }
+
+// prependField returns a stored object with a further field. The object was written by jsonscan.Merge, so its first
+// byte is the opening brace.
+func prependField(obj []byte, name, val string) []byte {
+	out := make([]byte, 0, len(obj)+len(name)+len(val)+len(`"":,`))
+	out = append(out, `{"`...)
+	out = append(out, name...)
+	out = append(out, `":`...)
+	out = append(out, val...)
+	if len(obj) > len("{}") {
+		out = append(out, ',')
+	}
+	return append(out, obj[1:]...)
+}
+
+// Object returns an object. A member lacks its user, and a channel may lack its last message.
 func (c *Cache) Object(kind Kind, ref Ref) ([]byte, bool) {
 	if kind >= kindCount {
 		return nil, false
 	}
-	return c.object(kind, ref.Group, ref.ID)
+	obj, ok := c.object(kind, ref.Group, ref.ID)
+	return withGuildID(kind, uint64(ref.Group), obj), ok
 }
 
 // Guild returns a guild's object without the lists that are kinds of their own.
@@ -55,14 +87,7 @@ func (c *Cache) withUser(member []byte, id uint64) []byte {
 	if r, ok := c.tables[Users].recs.get(key{id, 0}); ok {
 		user = r.text.String()
 	}
-	// A stored object was written by jsonscan.Merge, so its first byte is the opening brace.
-	out := make([]byte, 0, len(member)+len(user)+len(`"user":,`))
-	out = append(out, `{"user":`...)
-	out = append(out, user...)
-	if len(member) > len("{}") {
-		out = append(out, ',')
-	}
-	return append(out, member[1:]...)
+	return prependField(member, "user", user)
 }
 
 // User returns a user whom a cached member refers to.
@@ -91,7 +116,7 @@ func (c *Cache) Channel(channel discord.Snowflake) ([]byte, bool) {
 	}
 	obj, ok := c.object(Channels, guild, channel)
 	if !ok {
-		obj, ok = c.object(Threads, guild, channel)
+		obj, ok = c.Object(Threads, Ref{guild, channel})
 	}
 	return c.withLast(obj, uint64(channel)), ok
 }
@@ -103,8 +128,7 @@ func (c *Cache) withLast(channel []byte, id uint64) []byte {
 	if !ok || jsonscan.ID(jsonscan.Get(channel, "last_message_id")) >= last {
 		return channel
 	}
-	quoted := strconv.AppendQuote(nil, strconv.FormatUint(last, 10))
-	return jsonscan.Merge(nil, channel, object("last_message_id", quoted), nil)
+	return jsonscan.Merge(nil, channel, object("last_message_id", []byte(quotedID(last))), nil)
 }
 
 // ChannelGuild returns the guild of a cached channel or thread.

@@ -18,7 +18,7 @@ func (c *Cache) list(kind Kind, group, from discord.Snowflake, complete func([]b
 			if k.a != uint64(group) {
 				return false
 			}
-			obj := r.json()
+			obj := withGuildID(kind, k.a, r.json())
 			if complete != nil {
 				obj = complete(obj, k.b)
 			}
@@ -125,7 +125,7 @@ func (c *Cache) UserGuilds(user discord.Snowflake) iter.Seq[discord.Snowflake] {
 // Messages, by id alone (as Group) for Guilds and Users.
 type Ref struct{ Group, ID discord.Snowflake }
 
-// All walks the objects of a kind as they are stored, starting at from, in the order of groups and ids. As with
+// All walks the objects of a kind as Object has them, starting at from, in the order of groups and ids. As with
 // Objects, the caller must hold the cache's lock until the iteration ends.
 func (c *Cache) All(kind Kind, from Ref) iter.Seq2[Ref, []byte] {
 	return func(yield func(Ref, []byte) bool) {
@@ -133,7 +133,7 @@ func (c *Cache) All(kind Kind, from Ref) iter.Seq2[Ref, []byte] {
 			return
 		}
 		c.tables[kind].recs.ascend(key{uint64(from.Group), uint64(from.ID)}, func(k key, r rec) bool {
-			return yield(Ref{discord.Snowflake(k.a), discord.Snowflake(k.b)}, r.json())
+			return yield(Ref{discord.Snowflake(k.a), discord.Snowflake(k.b)}, withGuildID(kind, k.a, r.json()))
 		})
 	}
 }

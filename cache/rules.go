@@ -16,6 +16,15 @@ type Effects struct {
 	Bans bool
 	// Obfuscation means that a channel that becomes obfuscated, or ceases to be, keeps nothing of what was cached.
 	Obfuscation bool
+	// Implied means that an event also makes the changes for which Discord sends no event of their own: see implied.go.
+	Implied bool
+	// WholeBefore means that Before returns objects with their guild_id, and also lists of emojis and stickers.
+	WholeBefore bool
+}
+
+// NewestEffects returns the effects of the newest rules, for a session that is told of all changes of members.
+func NewestEffects() Effects {
+	return Effects{Threads: true, Obfuscation: true, Implied: true, WholeBefore: true}
 }
 
 // Follow sets the effects of the events to come.

@@ -292,7 +292,7 @@ func change(t *rapid.T) (kind string, guild discord.Snowflake, raw string) {
 func shownGuilds(c *cache.Cache) string {
 	var all []byte
 	c.HomeGuilds(func(guild discord.Snowflake, _ bool) bool {
-		all = c.AppendGuildCreate(all, guild, cache.GuildView{Members: cache.AllMembers, VoiceStates: true})
+		all = c.AppendGuildCreate(all, guild, cache.GuildView{Members: cache.AllMembers})
 		return true
 	})
 	return string(all)

@@ -235,7 +235,8 @@ func (s *State) cacheEffects(sh *Shard) cache.Effects {
 	told := discord.Intents(sh.Intents).Has(discord.IntentGuildMembers)
 	return cache.Effects{
 		Threads: s.hasRules(rulesThreads), Bans: s.hasRules(rulesBans) && !told,
-		Obfuscation: s.hasRules(rulesObfuscation),
+		Obfuscation: s.hasRules(rulesObfuscation), Implied: s.hasRules(rulesImplied),
+		WholeBefore: s.hasRules(rulesWholeBefore),
 	}
 }
 
@@ -256,6 +257,7 @@ func (b *Bot) applyEvent(s *State, sh *Shard, in *intake, e *Event) {
 	var before []byte
 	rulesKeepBefore := e.Type != discord.EventMessageDeleteBulk || s.hasRules(rulesBulkBefore)
 	if len(handlers) > 0 && !e.Deep && rulesKeepBefore {
+		b.cache.Follow(s.cacheEffects(sh))
 		before = b.cache.Before(e.Type, e.Raw)
 	}
 	if e.Type == discord.EventInteractionCreate && !e.Deep && s.hasRules(rulesInteractions) {

@@ -6,8 +6,8 @@ import "fmt"
 // selects the effects of commands, so that nodes of two versions apply the log alike during an upgrade. A node that
 // meets newer rules in a log or a snapshot stops: see NewerRulesError.
 //
-// Rules 10 are released, with version 0.3. So a new command or effect belongs to rules 11.
-const KnownRules = 11
+// Rules 11 are released, with version 0.4. So a new command or effect belongs to rules 12.
+const KnownRules = 12
 
 // rulesOf maps the later kinds of command to the rules that added them. An older node would stop at a kind that it
 // doesn't know. So such a command has no effect, and must not be proposed, until every node knows its kind.
@@ -232,6 +232,9 @@ const (
 
 	rulesLackOfDiscord = 11 // the bots avoid a node that alone lacks Discord
 	rulesRefusedResume = 11 // a planned move is undone if Discord refuses the new owner's RESUME
+
+	rulesImplied     = 12 // the cache makes the changes that an event implies, and for which Discord sends no event
+	rulesWholeBefore = 12 // an entry's old object has its guild's id, and the old emojis and stickers are kept too
 )
 
 // OldestHeldRules are the oldest rules at which an operator can keep a cluster with --hold-rules. Under these rules and

@@ -20,7 +20,6 @@ type burst struct {
 	newest      *cache.Cache // the present cache, if the client catches up from an earlier snapshot
 	application []byte       // the bot's application, as in READY
 	guilds      []discord.Snowflake
-	threshold   int       // large_threshold of IDENTIFY
 	namesShard  bool      // IDENTIFY named a shard
 	sent        int       // guilds sent so far
 	deadline    time.Time // by when the client has to have read the burst
@@ -107,33 +106,43 @@ const (
 	maxThreshold = 250
 )
 
+// checkThreshold returns the large_threshold that is in force for an IDENTIFY that asks for one.
+func checkThreshold(asked int64) int64 {
+	if asked < minThreshold || asked > maxThreshold {
+		return minThreshold
+	}
+	return asked
+}
+
 // maxBurstMembers is the number of members above which a guild's members are sent only on request: some libraries
 // refuse large messages.
 const maxBurstMembers = 5000
 
 // view selects what a session gets of a guild in its GUILD_CREATE.
 func (b *burst) view(guild discord.Snowflake, s *session) cache.GuildView {
-	v := cache.GuildView{
-		Members: cache.AllMembers, Presences: s.intents.Has(discord.IntentGuildPresences),
-		VoiceStates: s.intents.Has(discord.IntentGuildVoiceStates),
-		// A library would keep the members who have left unseen, and by their count might take its list for complete.
-		Newest: cmp.Or(b.newest, b.frozen),
-	}
-	threshold := b.threshold
-	if threshold < minThreshold || threshold > maxThreshold {
-		threshold = minThreshold
-	}
+	hasMembers := s.intents.Has(discord.IntentGuildMembers)
+	hasPresences := s.intents.Has(discord.IntentGuildPresences)
 	object, _ := b.frozen.Guild(guild)
 	members, _ := jsonscan.Int(jsonscan.Get(object, "member_count"))
-	isSmall := members <= int64(threshold)
+	isSmall := members <= s.largeThreshold
 	// A library that gets all members needn't ask for them, guild by guild, at 110 requests a minute.
 	allAreCached := members <= maxBurstMembers && b.frozen.MembersComplete(guild)
 	// A client that catches up also needs the members that its previous process has seen: discord.js calls no listener
 	// for a member that it lacks.
 	needsCachedMembers := catchesUp(s.client) && fewMembers(b.frozen, guild)
-	getsAllCached := isSmall || allAreCached || needsCachedMembers
-	if !s.intents.Has(discord.IntentGuildMembers) || !getsAllCached {
-		v.Members = cache.MembersInUse
+	// With presences, Discord lists all members of a guild that isn't large, and discord.py doesn't ask for them. So a
+	// guild of which the cache lacks some has to count as large.
+	hasToAsk := hasMembers && hasPresences && !allAreCached
+	v := cache.GuildView{
+		Members: cache.MembersInUse, Presences: hasPresences, Large: new(!isSmall || hasToAsk),
+		// A library would keep the members who have left unseen, and by their count might take its list for complete.
+		Newest: cmp.Or(b.newest, b.frozen),
+	}
+	switch {
+	case isSmall && (hasMembers || hasPresences):
+		v.Members = cache.AllMembers
+	case hasMembers && (allAreCached || needsCachedMembers):
+		v.Members = cache.AllMembers
 	}
 	return v
 }
@@ -170,6 +179,8 @@ func (c *conn) readyData() []byte {
 		Settings    struct{}        `json:"user_settings"`
 		Private     []struct{}      `json:"private_channels"`
 		Relations   []struct{}      `json:"relationships"`
+		InGames     []struct{}      `json:"game_relationships"`
+		Auth        struct{}        `json:"auth"`
 		Presences   []struct{}      `json:"presences"`
 		Requests    []struct{}      `json:"guild_join_requests"`
 		Regions     []string        `json:"geo_ordered_rtc_regions"`
@@ -177,7 +188,7 @@ func (c *conn) readyData() []byte {
 	}{
 		V: c.version, User: b.frozen.Self(), Guilds: []unavailable{}, SID: b.sid, Type: "normal", Resume: c.resumeURL,
 		Application: b.application, Private: []struct{}{}, Relations: []struct{}{}, Presences: []struct{}{},
-		Requests: []struct{}{}, Regions: []string{}, Trace: []string{"botnode"},
+		InGames: []struct{}{}, Requests: []struct{}{}, Regions: []string{}, Trace: []string{"botnode"},
 	}
 	if len(ready.Application) == 0 {
 		ready.Application = json.RawMessage(`{"id":` + quoted(s.self) + `,"flags":0}`)

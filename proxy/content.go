@@ -1,6 +1,10 @@
 package proxy
 
 import (
+	"bytes"
+	"slices"
+
+	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/events/deferral"
@@ -33,23 +37,17 @@ func (f *filter) content(e *fsm.Entry) (d []byte, same bool) {
 	return e.Raw, true
 }
 
-// guild returns the d of a GUILD_CREATE, with empty lists of presences and voice states if the session lacks their
-// intents.
+// guild returns the d of a GUILD_CREATE as Discord would send it to the session: large by the session's own threshold,
+// and without presences if the session lacks their intent.
 func (f *filter) guild(d []byte) (out []byte, same bool) {
-	var patch []byte
-	for _, list := range []struct {
-		name   string
-		intent discord.Intents
-	}{{"presences", discord.IntentGuildPresences}, {"voice_states", discord.IntentGuildVoiceStates}} {
-		if v := jsonscan.Get(d, list.name); !f.intents.Has(list.intent) && len(v) > len("[]") {
-			patch = append(append(append(patch, ",\""...), list.name...), `":[]`...)
-		}
+	out = d
+	if members, isCounted := jsonscan.Int(jsonscan.Get(d, "member_count")); isCounted && f.largeThreshold > 0 {
+		out = cache.WithLarge(out, members > f.largeThreshold)
 	}
-	if patch == nil {
-		return d, true
+	if !f.intents.Has(discord.IntentGuildPresences) && len(jsonscan.Get(d, "presences")) > len("[]") {
+		out = jsonscan.Merge(nil, out, []byte(`{"presences":[]}`), nil)
 	}
-	patch[0] = '{'
-	return jsonscan.Merge(nil, d, append(patch, '}'), nil), false
+	return out, bytes.Equal(out, d)
 }
 
 // blank takes the content out of a message, unless the message is the bot's own or mentions the bot.
@@ -57,6 +55,11 @@ func (f *filter) blank(message []byte) (d []byte, same bool) {
 	if origin.ShowsContent(message, f.self) {
 		return message, true
 	}
+	return f.withoutContent(message), false
+}
+
+// withoutContent takes the content out of a message, and out of the messages that it forwards.
+func (f *filter) withoutContent(message []byte) []byte {
 	out := make([]byte, 0, len(message))
 	out = append(out, '{')
 	err := jsonscan.Fields(message, func(key, val []byte) bool {
@@ -71,7 +74,7 @@ func (f *filter) blank(message []byte) (d []byte, same bool) {
 			val, _ = f.blank(val)
 		}
 		if name == "message_snapshots" {
-			val = []byte("[]")
+			val = jsonscan.RewriteElements(val, f.blankSnapshot)
 		}
 		if len(out) > 1 {
 			out = append(out, ',')
@@ -81,9 +84,14 @@ func (f *filter) blank(message []byte) (d []byte, same bool) {
 		return true
 	})
 	if err != nil {
-		return []byte("{}"), false // unreadable: reveal nothing
+		return []byte("{}") // unreadable: reveal nothing
 	}
-	return append(out, '}'), false
+	return append(out, '}')
+}
+
+// blankSnapshot takes the content out of a forwarded message.
+func (f *filter) blankSnapshot(snapshot []byte) []byte {
+	return slices.Concat([]byte(`{"message":`), f.withoutContent(jsonscan.Get(snapshot, "message")), []byte("}"))
 }
 
 // escapeKey returns a key that is safe to write as JSON. Discord's keys need no escaping, so a key that does is

@@ -15,6 +15,9 @@ type filter struct {
 	self          discord.Snowflake // the bot's own user
 	// userShard is the bot's shard from which USER_UPDATE is taken.
 	userShard uint32
+	// largeThreshold is the number of members above which a guild is large. It is 0 in a resumed session, since the
+	// state doesn't store it.
+	largeThreshold int64
 }
 
 // owns reports whether a guild's events (for guild 0, those without a guild) go to the session's shard

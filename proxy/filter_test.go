@@ -47,8 +47,8 @@ func TestFilter(t *testing.T) {
 
 func TestContent(t *testing.T) {
 	t.Parallel()
-	const full = `"content":"x","embeds":[1],"attachments":[2],"components":[3],"poll":{"q":1},"message_snapshots":[4],"other":"y"`
-	const blank = `"content":"","embeds":[],"attachments":[],"components":[],"message_snapshots":[],"other":"y"`
+	const full = `"content":"x","embeds":[1],"attachments":[2],"components":[3],"poll":{"q":1},"message_snapshots":[{"message":{"type":0,"content":"x","embeds":[4]}}],"other":"y"`
+	const blank = `"content":"","embeds":[],"attachments":[],"components":[],"message_snapshots":[{"message":{"type":0,"content":"","embeds":[]}}],"other":"y"`
 	for name, tc := range map[string]struct {
 		e       fsm.Entry
 		intents discord.Intents
@@ -69,7 +69,7 @@ func TestContent(t *testing.T) {
 		"a filtered message, with the intent": {fsm.Entry{Type: discord.EventAutoModerationActionExecution, Guild: 1, Raw: []byte(`{"content":"a b"}`)}, discord.IntentMessageContent, ""},
 		"an interaction":                      {fsm.Entry{Type: discord.EventInteractionCreate, Guild: 1, Raw: []byte(`{` + full + `}`)}, 0, ""},
 		"a guild": {fsm.Entry{Type: discord.EventGuildCreate, Guild: 1, Raw: []byte(`{"id":"1","presences":[{}],"voice_states":[{}]}`)},
-			discord.IntentGuildVoiceStates, `{"id":"1","presences":[],"voice_states":[{}]}`},
+			discord.IntentGuilds, `{"id":"1","presences":[],"voice_states":[{}]}`},
 		"a guild with nobody there": {fsm.Entry{Type: discord.EventGuildCreate, Guild: 1, Raw: []byte(`{"id":"1","presences":[]}`)}, 0, ""},
 	} {
 		f := filter{shards: 1, intents: tc.intents, self: 99}

@@ -32,7 +32,7 @@ type identifyData struct {
 	Token          string          `json:"token"`
 	Intents        *int64          `json:"intents"`
 	Shard          []int64         `json:"shard"`
-	LargeThreshold int             `json:"large_threshold"`
+	LargeThreshold int64           `json:"large_threshold"`
 	Presence       json.RawMessage `json:"presence"`
 }
 
@@ -167,7 +167,8 @@ func poll(ctx context.Context, most time.Duration, cond func() error) error {
 
 // open begins a new session. It returns the function that the loop has to run next.
 func (c *conn) open(ctx context.Context, sess *session, p *identifyData) func() {
-	b := &burst{threshold: p.LargeThreshold, namesShard: len(p.Shard) > 0}
+	sess.largeThreshold = checkThreshold(p.LargeThreshold)
+	b := &burst{namesShard: len(p.Shard) > 0}
 	open := c.openSession
 	if catchesUp(sess.client) {
 		open = c.openCopy

@@ -1,7 +1,6 @@
 package cacheview
 
 import (
-	"slices"
 	"time"
 
 	dgo "github.com/disgoorg/disgo/discord"
@@ -45,7 +44,8 @@ func Permissions(c *cache.Cache, m *dgo.Member, channel discord.Snowflake, now t
 	if r.owner || r.granted.Has(dgo.PermissionAdministrator) {
 		return allPermissions, nil
 	}
-	p := overwritten(r.granted, m, jsonscan.Get(raw, "permission_overwrites"))
+	//nolint:gosec // sets of bits
+	p := dgo.Permissions(cache.Overwritten(uint64(r.granted), m.GuildID, m.User.ID, m.RoleIDs, raw))
 	if until := m.CommunicationDisabledUntil; until != nil && until.After(now) {
 		p &= keptInTimeout
 	}
@@ -73,30 +73,6 @@ func governing(c *cache.Cache, guild, channel discord.Snowflake) (raw []byte, th
 		return nil, false, missing(c, cache.Channels, "channel", channel)
 	}
 	return raw, thread, nil
-}
-
-// overwritten applies the overwrite of @everyone, then those of the member's roles together, then the member's own.
-func overwritten(p dgo.Permissions, m *dgo.Member, overwrites []byte) dgo.Permissions {
-	var everyone, roles, own struct{ allow, deny dgo.Permissions }
-	_ = jsonscan.Elements(overwrites, func(o []byte) bool {
-		id := idOf(o)
-		to := &roles
-		switch {
-		case id == m.GuildID:
-			to = &everyone
-		case id == m.User.ID:
-			to = &own
-		case !slices.Contains(m.RoleIDs, id):
-			return true
-		}
-		to.allow |= bits(o, "allow")
-		to.deny |= bits(o, "deny")
-		return true
-	})
-	p = p&^everyone.deny | everyone.allow
-	p = p&^roles.deny | roles.allow
-	p = p&^own.deny | own.allow
-	return p &^ dgo.PermissionAdministrator // only a role can grant it
 }
 
 // implied applies Discord's implicit denials: it takes away each permission that depends on one that p lacks.
