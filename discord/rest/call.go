@@ -110,7 +110,7 @@ func (c *call) try(limited int) (*http.Response, again, error) {
 	res.Request = c.original // c.out has the token, which the caller must not see
 	a := ParseAnswer(res.StatusCode, res.Header)
 	if res.StatusCode == http.StatusTooManyRequests {
-		a.readLimitBody(drain(res))
+		a = readLimit(res)
 	}
 	if c.refusedBySlowMode(a, res) {
 		// Make the 429 look like a 403, so that neither the limiter nor a retry of the handler waits for the end of the

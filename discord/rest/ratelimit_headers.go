@@ -92,17 +92,27 @@ func (a *Answer) limited(h http.Header) {
 	}
 }
 
-// readLimitBody takes from a 429's JSON body what its headers lack.
-func (a *Answer) readLimitBody(body []byte) {
+// readLimit returns what a 429 says in its headers and its body. If the body names a longer wait than the header
+// Retry-After, that header is corrected, since some libraries read nothing else. The response can still be read.
+func readLimit(res *http.Response) Answer {
+	a := ParseAnswer(res.StatusCode, res.Header)
+	byHeader := a.RetryAfter
+	if byBody := a.readLimitBody(drain(res)); byBody > byHeader {
+		res.Header.Set("Retry-After", strconv.FormatFloat(math.Ceil(byBody.Seconds()), 'f', 0, 64))
+	}
+	return a
+}
+
+// readLimitBody adds what a 429's JSON body says, and returns the wait that it names. The longer wait counts.
+func (a *Answer) readLimitBody(body []byte) (named time.Duration) {
 	var b struct {
 		RetryAfter float64 `json:"retry_after"`
 		Global     bool    `json:"global"`
 	}
 	if json.Unmarshal(body, &b) == nil {
-		if a.RetryAfter == 0 {
-			a.RetryAfter = seconds(b.RetryAfter)
-		}
-		if b.Global && a.Scope == ScopeEdge {
+		named = seconds(b.RetryAfter)
+		a.RetryAfter = max(a.RetryAfter, named)
+		if b.Global {
 			a.Scope = ScopeGlobal
 		}
 	}
@@ -112,6 +122,7 @@ func (a *Answer) readLimitBody(body []byte) {
 			a.RetryAfter = edgePause
 		}
 	}
+	return named
 }
 
 // forLimiter returns the answer without the scope of a ban. A ban is no matter for the limiter (see bans), and a leader
