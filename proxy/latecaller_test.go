@@ -102,6 +102,10 @@ func (c caller) call(method, route, body string) (int, gjson.Result) {
 		kind = "application/x-www-form-urlencoded"
 		body = url.Values{"payload_json": {body}}.Encode()
 	}
+	return c.send(method, route, kind, body)
+}
+
+func (c caller) send(method, route, kind, body string) (int, gjson.Result) {
 	address := "http://" + c.node.server.Addr().String() + "/api/v10" + route
 	req, _ := http.NewRequestWithContext(c.node.t.Context(), method, address, strings.NewReader(body))
 	req.Header.Set("Content-Type", kind)

@@ -97,6 +97,18 @@ func TestAnswerInTheChannel(t *testing.T) {
 		message := l.answer("reply:@everyone").Get("resource.message")
 		l.want("everyone is pinged", message.Get("mention_everyone").Raw, "false")
 	})
+	afterPublicDeferral(t, "that stays unseen has the fields that Discord requires", func(l *lateBed, thinking sim.ID) {
+		l.deleteAsModerator(thinking)
+		_, res := l.call("POST", l.callback()+"?with_response=true",
+			`{"type":4,"data":{"flags":64,"embeds":[{"title":"t"}],`+specialPosts["menu"].fields+`}}`)
+		const required = "type content mentions mention_roles attachments embeds.0.type timestamp edited_timestamp " +
+			"flags components.0.id components.0.components.0.id id channel_id pinned mention_everyone tts author.id " +
+			"author.username author.avatar author.discriminator author.public_flags author.flags author.global_name " +
+			"author.primary_guild"
+		for field := range strings.FieldsSeq(required) {
+			l.want(field+" is there", res.Get("resource.message."+field).Exists(), true)
+		}
+	})
 	afterPublicDeferral(t, "fails by the program's faults", func(l *lateBed, thinking sim.ID) {
 		l.deleteAsModerator(thinking)
 		l.wantRefused("reply:", codeEmptyMessage)

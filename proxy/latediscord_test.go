@@ -134,3 +134,19 @@ func TestLateAnswerLeavesAUserInstallItsFollowUps(t *testing.T) {
 		})
 	}
 }
+
+func TestOddBodiesAfterALateDeferral(t *testing.T) {
+	onLateBed(t, "invalid JSON, and a file alone", deferringWorker, func(l *lateBed) {
+		l.use("public")
+		l.pass(tooLate)
+		l.answer("(defer)")
+		status, res := l.call("PATCH", l.original(), "{")
+		l.want("the error", fmt.Sprint(status, " ", res.Get("code")), "400 50109")
+
+		const form = "--b\r\nContent-Disposition: form-data; name=\"files[0]\"; filename=file\r\n\r\ndata\r\n--b--\r\n"
+		status, _ = l.send("PATCH", l.original(), "multipart/form-data; boundary=b", form)
+		l.want("the file's status", status, 200)
+		l.finish()
+		l.wantShown("(file)")
+	})
+}

@@ -69,7 +69,7 @@ func TestNodesRefusalsAreRecorded(t *testing.T) {
 		wantRefusals(l.t, &l.node.stories,
 			"PATCH /webhooks/{id}/{token}/messages/@original 404: "+
 				"the program hasn't given the interaction its first answer yet",
-			callback+"404: a node had deferred the interaction, and a form can't follow a deferral")
+			callback+"404: a node had deferred the interaction, so it can't open a form or an activity")
 	})
 	onLateBed(t, "a standby's write", lateOptions{settings: link.Settings{Standby: true}}, func(l *lateBed) {
 		standby := l.nodes[1].supervise(bedSecret, l.settings).launch()

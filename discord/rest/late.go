@@ -66,6 +66,7 @@ const (
 	originalPath       = "/messages/@original"
 	codeUnknownMessage = 10008
 	codeUnknownWebhook = 10015
+	codeInvalidJSON    = 50109
 )
 
 // messagePath returns the path of a message below the interaction's webhook. The id 0 stands for @original.
@@ -382,10 +383,10 @@ func respond(body []byte, err error) (*http.Response, error) {
 		maps.Copy(res.Header, e.header)
 	case err != nil:
 		return nil, err
-	case body == nil:
+	case len(body) == 0:
 		res.StatusCode = http.StatusNoContent
 	}
-	if body != nil && res.Header.Get("Content-Type") == "" {
+	if len(body) > 0 && res.Header.Get("Content-Type") == "" {
 		res.Header.Set("Content-Type", "application/json")
 	}
 	res.Header.Set("Content-Length", strconv.Itoa(len(body)))

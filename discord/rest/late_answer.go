@@ -184,7 +184,7 @@ func (d *delivery) run(ctx context.Context) (err error) {
 	if d.Type < deferral.Message || d.Type > deferral.Update {
 		// No edit or follow-up has the effect of this answer, which may be a modal, for instance.
 		if l.Record.MayBeDeferred() {
-			return unknownInteraction("a node had deferred the interaction, and a form can't follow a deferral")
+			return unknownInteraction("a node had deferred the interaction, so it can't open a form or an activity")
 		}
 		return nil
 	}

@@ -93,10 +93,12 @@ func (f ChannelFallback) unseen(body content) []byte {
 		"webhook_id": f.Application, // keeps libraries from caching the author
 		"author": map[string]any{
 			"id": f.Application, "username": "bot", "discriminator": "0000", "avatar": nil, "bot": true,
+			"global_name": nil, "primary_guild": nil, "flags": 0, "public_flags": 0,
 		},
 		"content": "", "embeds": none, "components": none, "attachments": none, "mentions": none, "mention_roles": none,
-		"flags": deferral.FlagPrivate, "edited_timestamp": nil,
-		"tts": false, "pinned": false, "mention_everyone": false,
+		"flags": deferral.FlagPrivate | body.get("flags").Int()&deferral.EditFlags, "edited_timestamp": nil,
+		"application_id": f.Application,
+		"tts":            false, "pinned": false, "mention_everyone": false,
 	}
 	given := decodeObject(body.payload)
 	for _, field := range []string{"content", "embeds", "components"} {
@@ -104,8 +106,34 @@ func (f ChannelFallback) unseen(body content) []byte {
 			message[field] = given[field]
 		}
 	}
+	embeds, _ := message["embeds"].([]any)
+	for _, embed := range embeds {
+		if fields, isObject := embed.(map[string]any); isObject {
+			fields["type"] = "rich"
+		}
+	}
+	numberComponents(message["components"], 0)
 	raw, _ := json.Marshal(message) // can't fail: these are plain values
 	return raw
+}
+
+// numberComponents gives an id to each component in decoded JSON that has none, as Discord does. It counts the
+// components on from last, and returns the count.
+func numberComponents(value any, last int) int {
+	switch value := value.(type) {
+	case []any:
+		for _, component := range value {
+			last = numberComponents(component, last)
+		}
+	case map[string]any:
+		last++
+		if value["id"] == nil {
+			value["id"] = last
+		}
+		last = numberComponents(value["components"], last)
+		last = numberComponents(value["accessory"], last)
+	}
+	return last
 }
 
 // timestampLayout is how Discord writes times. Python before 3.11 reads no "Z".

@@ -45,14 +45,13 @@ func (l *Late) callbackResponse(ctx context.Context, a *FirstAnswer, m shown) []
 		"response_message_ephemeral": a.Private || deferral.Private(m.raw),
 	}
 	response := map[string]any{"interaction": interaction}
-	resource := map[string]any{"type": a.resourceType()}
+	// A resource has to have its message, so without one it is left out.
 	if json.Valid(m.raw) {
 		interaction["response_message_id"] = m.id()
-		resource["message"] = json.RawMessage(m.raw)
-	}
-	nothingToUpdate := a.resourceType() == deferral.Update && l.Source == 0
-	if a.resourceType() != 0 && !nothingToUpdate {
-		response["resource"] = resource
+		nothingToUpdate := a.resourceType() == deferral.Update && l.Source == 0
+		if a.resourceType() != 0 && !nothingToUpdate {
+			response["resource"] = map[string]any{"type": a.resourceType(), "message": json.RawMessage(m.raw)}
+		}
 	}
 	body, _ := json.Marshal(response) // can't fail: all values are valid JSON
 	return body

@@ -3,7 +3,6 @@ package rest
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"maps"
 	"net/http"
 	"path"
@@ -11,8 +10,6 @@ import (
 
 	"github.com/botnode/botnode/internal/events/deferral"
 )
-
-var errNoMessage = errors.New("rest: can't fill a deferral: the request's body has no JSON object")
 
 // After a late first answer, the program goes on with requests to the interaction's webhook: edits, follow-ups and
 // deletions. This file gives them the effect that they would have had after a first answer in time. Of the Late's
@@ -68,8 +65,12 @@ func (l *Late) FillOwnDeferral(req *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, err
 	}
+	if body.hasOnlyFiles() {
+		body.payload = []byte("{}")
+	}
 	if req.Method != http.MethodDelete && decodeObject(body.payload) == nil {
-		return nil, errNoMessage
+		return respond(nil, refusal(http.StatusBadRequest, codeInvalidJSON, "The request body contains invalid JSON.",
+			"an answer after a node's deferral needs a JSON object as its body or payload_json"))
 	}
 	return respond(l.fill(req, body))
 }
@@ -118,6 +119,12 @@ func (l *Late) fill(req *http.Request, body content) (sent []byte, err error) {
 // dropPlaceholder deletes the placeholder that the record names. It ignores a failure, since the user has the answer.
 func (l *Late) dropPlaceholder(ctx context.Context) {
 	_, _ = l.webhook(ctx, http.MethodDelete, messagePath(l.Record.Original), content{})
+}
+
+// hasOnlyFiles reports whether a body is a form with files and nothing else, which is a valid message.
+func (c content) hasOnlyFiles() bool {
+	hasField := slices.ContainsFunc(c.parts, func(p formPart) bool { return p.file == "" })
+	return len(c.parts) > 0 && c.payload == nil && !hasField
 }
 
 // hasPoll reports whether a message has a poll. An edit can add a poll only to a real deferral.

@@ -200,7 +200,7 @@ func (e *apiError) limited(h http.Header) map[string]any {
 		h.Set("X-RateLimit-Global", "true")
 	}
 	return map[string]any{
-		"message":     "You are being rate limited.",
+		"message": "You are being rate limited.", "code": e.code,
 		"retry_after": math.Ceil(after.Seconds()*1000) / 1000, "global": e.global,
 	}
 }

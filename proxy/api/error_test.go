@@ -77,7 +77,7 @@ func Test429(t *testing.T) {
 			h.Get("X-RateLimit-Global") != x.global || h.Get("Via") == "" {
 			t.Errorf("%s: %d %v", x.scope, w.Code, h)
 		}
-		if want := fmt.Sprintf(`"global":%t,"message":"You are being rate limited.","retry_after":1.235`, x.global != ""); !strings.Contains(w.Body.String(), want) {
+		if want := fmt.Sprintf(`"code":0,"global":%t,"message":"You are being rate limited.","retry_after":1.235`, x.global != ""); !strings.Contains(w.Body.String(), want) {
 			t.Errorf("%s: %s", x.scope, w.Body)
 		}
 	}

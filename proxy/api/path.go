@@ -29,6 +29,9 @@ func parsePath(escaped string) (p apiPath, problem *apiError) {
 		p.version = v
 		segs = segs[1:]
 	}
+	if len(segs) == 3 && segs[0] == "" && segs[1] == "voice" {
+		segs = segs[1:] // discordgo asks for "//voice/regions"
+	}
 	if len(segs) > 1 && segs[len(segs)-1] == "" {
 		segs = segs[:len(segs)-1] // a slash at the end
 	}

@@ -23,7 +23,8 @@ func TestPaths(t *testing.T) {
 		"/api/v10/x%20y":                                            "/api/v10/x%20y",
 		"/api/v10/voice/regions":                                    "/api/v10/voice/regions",
 
-		"/api/v8/users/@me": "version", "/api/v100/users/@me": "version", "/api/v10.5/x": "/api/v10/v10.5/x",
+		"/api/v9//voice/regions": "/api/v9/voice/regions",
+		"/api/v8/users/@me":      "version", "/api/v100/users/@me": "version", "/api/v10.5/x": "/api/v10/v10.5/x",
 		"/api": "none", "/api/": "none", "/api/v10": "none", "/api/v10/": "none", "/apix/v10/users": "none", "/users/@me": "none",
 		"/api/v10/../users": "none", "/api/v10/a/./b": "none", "/api/v10/a//b": "none", "/api/v10//evil.example/a": "none", "/api//v10/a": "none",
 		"/api/v10/%2e%2e/a": "none", "/api/v10/%2E%2E%2Fa": "none", "/api/v10/a%2fb": "none", "/api/v10/%252e%252e/a": "none", "/api/v10/a%5cb": "none",
