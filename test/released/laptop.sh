@@ -7,7 +7,7 @@ folder=$2
 work=$(mktemp -d)
 lab=
 finish() {
-	if [ -n "$lab" ]; then kill "$lab" && wait "$lab" || true; fi
+	if [ -n "$lab" ]; then { kill "$lab" && wait "$lab"; } || true; fi
 	rm -rf "$work"
 }
 trap finish EXIT
