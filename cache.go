@@ -81,7 +81,7 @@ func (v *Cache) Self() (dgo.OAuth2User, error) {
 	var out dgo.OAuth2User
 	raw, err := v.read.Find(cache.Guilds, func(c *cache.Cache) ([]byte, bool) { return c.Self(), c.Self() != nil })
 	if err == nil {
-		err = cacheview.Decode(cache.Users, raw, &out)
+		err = cacheview.Decode(cache.Users, 0, raw, &out)
 	}
 	return out, err
 }
@@ -102,7 +102,9 @@ func (v *Cache) Channel(channel snowflake.ID) (dgo.GuildChannel, error) {
 	if err != nil {
 		return nil, err
 	}
-	return cacheview.Channel(snowflake.ID(guild), raw)
+	var out dgo.GuildChannel
+	err = cacheview.Decode(cache.Channels, snowflake.ID(guild), raw, &out)
+	return out, err
 }
 
 // Thread returns an active thread. For an archived thread or another kind of channel, the error is ErrNotCached.
@@ -119,23 +121,17 @@ func (v *Cache) Thread(thread snowflake.ID) (dgo.GuildThread, error) {
 
 // Role returns a role of a guild.
 func (v *Cache) Role(guild, role snowflake.ID) (dgo.Role, error) {
-	r, err := cacheview.Object[dgo.Role](v.read, cache.Roles, guild, role)
-	r.GuildID = guild
-	return r, err
+	return cacheview.Object[dgo.Role](v.read, cache.Roles, guild, role)
 }
 
 // Emoji returns a custom emoji of a guild.
 func (v *Cache) Emoji(guild, emoji snowflake.ID) (dgo.Emoji, error) {
-	e, err := cacheview.Object[dgo.Emoji](v.read, cache.Emojis, guild, emoji)
-	e.GuildID = guild
-	return e, err
+	return cacheview.Object[dgo.Emoji](v.read, cache.Emojis, guild, emoji)
 }
 
 // Sticker returns a sticker of a guild.
 func (v *Cache) Sticker(guild, sticker snowflake.ID) (dgo.Sticker, error) {
-	s, err := cacheview.Object[dgo.Sticker](v.read, cache.Stickers, guild, sticker)
-	s.GuildID = &guild
-	return s, err
+	return cacheview.Object[dgo.Sticker](v.read, cache.Stickers, guild, sticker)
 }
 
 // Member returns a member of a guild with its user. If the user was evicted from a bounded cache, only the user's id is
@@ -160,16 +156,12 @@ func (v *Cache) User(user snowflake.ID) (dgo.User, error) {
 
 // Presence returns a member's presence, or ErrNotCached if the member is offline.
 func (v *Cache) Presence(guild, user snowflake.ID) (dgo.Presence, error) {
-	p, err := cacheview.Object[dgo.Presence](v.read, cache.Presences, guild, user)
-	p.GuildID = guild
-	return p, err
+	return cacheview.Object[dgo.Presence](v.read, cache.Presences, guild, user)
 }
 
 // VoiceState returns a member's voice state, or ErrNotCached if the member isn't in a voice channel.
 func (v *Cache) VoiceState(guild, user snowflake.ID) (dgo.VoiceState, error) {
-	s, err := cacheview.Object[dgo.VoiceState](v.read, cache.VoiceStates, guild, user)
-	s.GuildID = guild
-	return s, err
+	return cacheview.Object[dgo.VoiceState](v.read, cache.VoiceStates, guild, user)
 }
 
 // StageInstance returns a stage instance of a guild.
@@ -184,9 +176,7 @@ func (v *Cache) ScheduledEvent(guild, event snowflake.ID) (dgo.GuildScheduledEve
 
 // SoundboardSound returns a soundboard sound of a guild.
 func (v *Cache) SoundboardSound(guild, sound snowflake.ID) (dgo.SoundboardSound, error) {
-	s, err := cacheview.Object[dgo.SoundboardSound](v.read, cache.SoundboardSounds, guild, sound)
-	s.GuildID = &guild
-	return s, err
+	return cacheview.Object[dgo.SoundboardSound](v.read, cache.SoundboardSounds, guild, sound)
 }
 
 // Message returns a message of a channel, a thread or a direct conversation.
@@ -283,9 +273,7 @@ func (v *Cache) SelfMember(guild snowflake.ID) (dgo.Member, error) {
 
 // Guilds iterates over the bot's guilds, in the order of their ids.
 func (v *Cache) Guilds() iter.Seq2[dgo.Guild, error] {
-	return cacheview.Decoded(v.read.All(cache.Guilds), func(x cacheview.Item) (out dgo.Guild, err error) {
-		return out, cacheview.Decode(cache.Guilds, x.Raw, &out)
-	})
+	return cacheview.As[dgo.Guild](cache.Guilds, v.read.All(cache.Guilds))
 }
 
 // ShardGuilds returns the ids of a shard's guilds. It scans every guild of the bot.
@@ -301,41 +289,33 @@ func (v *Cache) ShardGuilds(shard, total int) (guilds []snowflake.ID, err error)
 // Channels iterates over a guild's channels, without its threads. A channel of a type that disgo doesn't know is
 // yielded as an error; the loop may go on after it.
 func (v *Cache) Channels(guild snowflake.ID) iter.Seq2[dgo.GuildChannel, error] {
-	return cacheview.Decoded(v.read.Of(cache.Channels, guild), func(x cacheview.Item) (dgo.GuildChannel, error) {
-		return cacheview.Channel(guild, x.Raw)
-	})
+	return cacheview.List[dgo.GuildChannel](v.read, cache.Channels, guild)
 }
 
 // Threads iterates over a guild's active threads.
 func (v *Cache) Threads(guild snowflake.ID) iter.Seq2[dgo.GuildThread, error] {
-	return cacheview.List(v.read, cache.Threads, guild, func(t *dgo.GuildThread) {
-		*t = dgo.ApplyGuildIDToThread(*t, guild)
-	})
+	return cacheview.List[dgo.GuildThread](v.read, cache.Threads, guild)
 }
 
 // ChannelThreads iterates over the active threads of a channel. It scans every thread of the guild.
 func (v *Cache) ChannelThreads(guild, channel snowflake.ID) iter.Seq2[dgo.GuildThread, error] {
 	of := func(x cacheview.Item) bool { return jsonscan.ID(jsonscan.Get(x.Raw, "parent_id")) == uint64(channel) }
-	threads := cacheview.Filter(v.read.Of(cache.Threads, guild), of)
-	return cacheview.Decoded(threads, func(x cacheview.Item) (out dgo.GuildThread, err error) {
-		err = cacheview.Decode(cache.Threads, x.Raw, &out)
-		return dgo.ApplyGuildIDToThread(out, guild), err
-	})
+	return cacheview.As[dgo.GuildThread](cache.Threads, cacheview.Filter(v.read.Of(cache.Threads, guild), of))
 }
 
 // Roles iterates over a guild's roles.
 func (v *Cache) Roles(guild snowflake.ID) iter.Seq2[dgo.Role, error] {
-	return cacheview.List(v.read, cache.Roles, guild, func(r *dgo.Role) { r.GuildID = guild })
+	return cacheview.List[dgo.Role](v.read, cache.Roles, guild)
 }
 
 // Emojis iterates over a guild's custom emojis.
 func (v *Cache) Emojis(guild snowflake.ID) iter.Seq2[dgo.Emoji, error] {
-	return cacheview.List(v.read, cache.Emojis, guild, func(e *dgo.Emoji) { e.GuildID = guild })
+	return cacheview.List[dgo.Emoji](v.read, cache.Emojis, guild)
 }
 
 // Stickers iterates over a guild's stickers.
 func (v *Cache) Stickers(guild snowflake.ID) iter.Seq2[dgo.Sticker, error] {
-	return cacheview.List(v.read, cache.Stickers, guild, func(s *dgo.Sticker) { s.GuildID = &guild })
+	return cacheview.List[dgo.Sticker](v.read, cache.Stickers, guild)
 }
 
 // Members iterates over the cached members of a guild with their users, in the order of the users' ids. Without the
@@ -366,45 +346,38 @@ func (v *Cache) Memberships(user snowflake.ID) iter.Seq2[dgo.Member, error] {
 
 // Users iterates over the users who are cached members of some guild.
 func (v *Cache) Users() iter.Seq2[dgo.User, error] {
-	return cacheview.Decoded(v.read.All(cache.Users), func(x cacheview.Item) (out dgo.User, err error) {
-		return out, cacheview.Decode(cache.Users, x.Raw, &out)
-	})
+	return cacheview.As[dgo.User](cache.Users, v.read.All(cache.Users))
 }
 
 // Presences iterates over the presences of a guild's members who aren't offline.
 func (v *Cache) Presences(guild snowflake.ID) iter.Seq2[dgo.Presence, error] {
-	return cacheview.List(v.read, cache.Presences, guild, func(p *dgo.Presence) { p.GuildID = guild })
+	return cacheview.List[dgo.Presence](v.read, cache.Presences, guild)
 }
 
 // VoiceStates iterates over the voice states in a guild.
 func (v *Cache) VoiceStates(guild snowflake.ID) iter.Seq2[dgo.VoiceState, error] {
-	return cacheview.List(v.read, cache.VoiceStates, guild, func(s *dgo.VoiceState) { s.GuildID = guild })
+	return cacheview.List[dgo.VoiceState](v.read, cache.VoiceStates, guild)
 }
 
 // ChannelVoiceStates iterates over the voice states in a voice channel. It scans every voice state of the guild.
 func (v *Cache) ChannelVoiceStates(guild, channel snowflake.ID) iter.Seq2[dgo.VoiceState, error] {
 	in := func(x cacheview.Item) bool { return jsonscan.ID(jsonscan.Get(x.Raw, "channel_id")) == uint64(channel) }
-	states := cacheview.Filter(v.read.Of(cache.VoiceStates, guild), in)
-	return cacheview.Decoded(states, func(x cacheview.Item) (out dgo.VoiceState, err error) {
-		err = cacheview.Decode(cache.VoiceStates, x.Raw, &out)
-		out.GuildID = guild
-		return out, err
-	})
+	return cacheview.As[dgo.VoiceState](cache.VoiceStates, cacheview.Filter(v.read.Of(cache.VoiceStates, guild), in))
 }
 
 // StageInstances iterates over a guild's stage instances.
 func (v *Cache) StageInstances(guild snowflake.ID) iter.Seq2[dgo.StageInstance, error] {
-	return cacheview.List[dgo.StageInstance](v.read, cache.StageInstances, guild, nil)
+	return cacheview.List[dgo.StageInstance](v.read, cache.StageInstances, guild)
 }
 
 // ScheduledEvents iterates over a guild's scheduled events.
 func (v *Cache) ScheduledEvents(guild snowflake.ID) iter.Seq2[dgo.GuildScheduledEvent, error] {
-	return cacheview.List[dgo.GuildScheduledEvent](v.read, cache.ScheduledEvents, guild, nil)
+	return cacheview.List[dgo.GuildScheduledEvent](v.read, cache.ScheduledEvents, guild)
 }
 
 // SoundboardSounds iterates over a guild's soundboard sounds.
 func (v *Cache) SoundboardSounds(guild snowflake.ID) iter.Seq2[dgo.SoundboardSound, error] {
-	return cacheview.List(v.read, cache.SoundboardSounds, guild, func(s *dgo.SoundboardSound) { s.GuildID = &guild })
+	return cacheview.List[dgo.SoundboardSound](v.read, cache.SoundboardSounds, guild)
 }
 
 // Span selects messages by their creation time. A zero From or To leaves that side open. From is inclusive, To is
@@ -426,11 +399,7 @@ func (s Span) ids() (first, end discord.Snowflake) {
 // Messages iterates over the cached messages of a channel that were written in a span of time, oldest first. Messages
 // outside the span cost nothing.
 func (v *Cache) Messages(channel snowflake.ID, in Span) iter.Seq2[dgo.Message, error] {
-	return cacheview.Decoded(v.messages(channel, in), messageOf)
-}
-
-func messageOf(x cacheview.Item) (out dgo.Message, err error) {
-	return out, cacheview.Decode(cache.Messages, x.Raw, &out)
+	return cacheview.As[dgo.Message](cache.Messages, v.messages(channel, in))
 }
 
 func (v *Cache) messages(channel snowflake.ID, in Span) iter.Seq2[cacheview.Item, error] {
@@ -444,7 +413,7 @@ func (v *Cache) messages(channel snowflake.ID, in Span) iter.Seq2[cacheview.Item
 // ChannelMessagesBy iterates over the cached messages that a user wrote in a channel, oldest first. It scans every
 // message of the span.
 func (v *Cache) ChannelMessagesBy(channel, author snowflake.ID, in Span) iter.Seq2[dgo.Message, error] {
-	return cacheview.Decoded(cacheview.Filter(v.messages(channel, in), writtenBy(author)), messageOf)
+	return cacheview.As[dgo.Message](cache.Messages, cacheview.Filter(v.messages(channel, in), writtenBy(author)))
 }
 
 // MessagesBy iterates over the cached messages that a user wrote anywhere, by channel and age. It scans every cached
@@ -452,9 +421,8 @@ func (v *Cache) ChannelMessagesBy(channel, author snowflake.ID, in Span) iter.Se
 func (v *Cache) MessagesBy(author snowflake.ID, in Span) iter.Seq2[dgo.Message, error] {
 	first, end := in.ids()
 	by := writtenBy(author)
-	return cacheview.Decoded(cacheview.Filter(v.read.All(cache.Messages), func(x cacheview.Item) bool {
-		return x.Ref.ID >= first && x.Ref.ID < end && by(x)
-	}), messageOf)
+	wanted := func(x cacheview.Item) bool { return x.Ref.ID >= first && x.Ref.ID < end && by(x) }
+	return cacheview.As[dgo.Message](cache.Messages, cacheview.Filter(v.read.All(cache.Messages), wanted))
 }
 
 func writtenBy(author snowflake.ID) func(cacheview.Item) bool {

@@ -86,6 +86,8 @@ func (c *Context) Raw() []byte { return c.entry.Raw }
 //     again: the event becomes a dead letter at once, which a program with a newer disgo can retry. An interaction is
 //     dropped instead, since it would have expired by then.
 //
+// Decode gives each object its guild, and reads what disgo's own decoding misses, such as poll votes and a role's tags.
+//
 // If a user clicks a follow-up message of a command, Decode fills in that message's field Interaction, because botnode
 // may have sent the follow-up in place of the first answer.
 //
@@ -107,7 +109,7 @@ func decodeAs[E gateway.EventData](c *Context) (E, error) {
 
 // Before returns the object that an update or a deletion changed, as it was cached
 // before the event, in Discord's JSON. It is nil if the object wasn't cached. For a bulk
-// deletion it is a list of messages.
+// deletion it is a list of messages, and for an update of a guild's emojis or stickers the list of those.
 func (c *Context) Before() []byte { return c.entry.Before }
 
 // Guild returns the event's guild, 0 if it has none.

@@ -1,7 +1,6 @@
 package botnode
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
@@ -60,7 +59,8 @@ func OnRaw(b *Bot, name, event string, f func(*Context) error, opts ...Option) {
 // replicated journal, so every run of the handler gets the same value, on any node.
 //
 // Old messages and presences need an entry in [Bot.Caches]. For a gateway.EventMessageDeleteBulk, Old is
-// []discord.Message: the deleted messages that were cached, oldest first.
+// []discord.Message: the deleted messages that were cached, oldest first. For an update of a guild's emojis or
+// stickers, it is []discord.Emoji or []discord.Sticker. For a channel, it may be discord.GuildChannel.
 func OnUpdate[E gateway.EventData, Old any](
 	b *Bot, name string, f func(c *Context, old *Old, e E) error, opts ...Option,
 ) {
@@ -68,13 +68,12 @@ func OnUpdate[E gateway.EventData, Old any](
 		var old *Old
 		if len(c.entry.Before) > 0 {
 			old = new(Old)
-			if err := json.Unmarshal(c.entry.Before, old); err != nil {
+			if err := payload.Unmarshal(c.entry.Before, old, c.Origin().Guild); err != nil {
 				// The decoder's error is left out, since it quotes the payload.
 				return fmt.Errorf(
 					"%w: event %s (position %d): can't decode the object's cached state from before the event as %T",
 					shard.ErrUnreadable, c.Event(), c.Position(), *old)
 			}
-			payload.SetGuild(old, c.Origin().Guild)
 		}
 		return f(c, old, e)
 	}, opts...)
@@ -273,7 +272,7 @@ func eventName[E gateway.EventData]() (string, error) {
 	if want.Kind() == reflect.Pointer {
 		return "", fmt.Errorf("botnode: %s is not a gateway event: use the struct type, not a pointer to it", want)
 	}
-	return "", fmt.Errorf("botnode: %s is not a gateway event", want)
+	return "", fmt.Errorf("botnode: %s is not a gateway event: to handle an event that has no type, use OnRaw", want)
 }
 
 // interests lists the event types that the journal keeps for the bot, with their handlers.

@@ -3,6 +3,7 @@ package disgobot
 import (
 	"encoding/json"
 	"iter"
+	"slices"
 
 	"github.com/disgoorg/disgo/cache"
 	"github.com/disgoorg/disgo/discord"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/botnode/botnode"
 	kinds "github.com/botnode/botnode/cache"
+	"github.com/botnode/botnode/internal/author/payload"
 	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
@@ -22,6 +24,8 @@ type overlay struct {
 	before []byte     // the object before the event; nil if there is none, or once replaced
 	guild  snowflake.ID
 	bulk   map[snowflake.ID][]byte // the old messages of a bulk deletion
+	list   []byte                  // the guild's old emojis or stickers; nil once replaced
+	self   []byte                  // the bot's own user before a USER_UPDATE; nil once replaced
 	// unready is set for a GUILD_CREATE of a guild that the bot was already in.
 	unready bool
 	// leaving is set while disgo's GUILD_DELETE handler is clearing the caches.
@@ -65,6 +69,14 @@ func newOverlay(c *botnode.Context, data gateway.EventData) *overlay {
 		t.bulk = byID(c.Before())
 	case gateway.EventGuildDelete:
 		t.leaving = true
+	case gateway.EventGuildEmojisUpdate:
+		t.kind = kinds.Emojis
+		t.list = c.Before()
+	case gateway.EventGuildStickersUpdate:
+		t.kind = kinds.Stickers
+		t.list = c.Before()
+	case gateway.EventUserUpdate:
+		t.self = c.Before()
 	}
 	return t
 }
@@ -120,6 +132,7 @@ func (t *overlay) old(kind kinds.Kind, id snowflake.ID) []byte {
 func (t *overlay) replaced(kind kinds.Kind) {
 	if t != nil && t.kind == kind {
 		t.before = nil
+		t.list = nil
 	}
 }
 
@@ -131,7 +144,6 @@ type grouped[T any] struct {
 	kind kinds.Kind
 	get  func(group, id snowflake.ID) (T, error)
 	list func(group snowflake.ID) iter.Seq2[T, error]
-	fix  func(*T) // completes an object from before the event; may be nil
 }
 
 // Get implements cache.GroupedCache.
@@ -145,11 +157,8 @@ func (c *grouped[T]) Get(group, id snowflake.ID) (T, bool) {
 
 func (c *grouped[T]) old(id snowflake.ID) (v T, ok bool) {
 	raw := c.t.old(c.kind, id)
-	if raw == nil || json.Unmarshal(raw, &v) != nil {
+	if raw == nil || payload.Unmarshal(raw, &v, c.t.guild) != nil {
 		return v, false
-	}
-	if c.fix != nil {
-		c.fix(&v)
 	}
 	return v, true
 }
@@ -207,8 +216,16 @@ func (c *grouped[T]) All() iter.Seq2[snowflake.ID, T] {
 	}
 }
 
-// GroupAll implements cache.GroupedCache.
-func (c *grouped[T]) GroupAll(group snowflake.ID) iter.Seq[T] { return skipErrors(c.list(group)) }
+// GroupAll implements cache.GroupedCache. disgo compares its result with an event's emojis or stickers, to find which
+// were created, changed and deleted.
+func (c *grouped[T]) GroupAll(group snowflake.ID) iter.Seq[T] {
+	var old []T
+	hasOld := c.t != nil && c.t.list != nil && c.t.kind == c.kind && c.t.guild == group
+	if hasOld && payload.Unmarshal(c.t.list, &old, group) == nil {
+		return slices.Values(old)
+	}
+	return skipErrors(c.list(group))
+}
 
 // skipErrors skips the elements that have an error.
 func skipErrors[T any](seq iter.Seq2[T, error]) iter.Seq[T] {
@@ -223,59 +240,66 @@ func skipErrors[T any](seq iter.Seq2[T, error]) iter.Seq[T] {
 
 // newCaches makes disgo's caches over the replicated ones. t may be nil.
 func newCaches(v *botnode.Cache, t *overlay) cache.Caches {
-	g := snowflake.ID(0)
-	if t != nil {
-		g = t.guild
-	}
 	messages := func(channel snowflake.ID) iter.Seq2[discord.Message, error] {
 		return v.Messages(channel, botnode.Span{})
 	}
 	return cache.New(
 		cache.WithCaches(cache.FlagsAll),
-		cache.WithSelfUserCache(selfUser{v}),
+		cache.WithSelfUserCache(selfUser{v, t}),
 		cache.WithGuildCache(newGuildCache(v, t)),
 		cache.WithChannelCache(newChannelCache(v, t)),
 		cache.WithStageInstanceCache(cache.NewStageInstanceCache(&grouped[discord.StageInstance]{
-			v, t, kinds.StageInstances, v.StageInstance, v.StageInstances, nil,
+			v, t, kinds.StageInstances, v.StageInstance, v.StageInstances,
 		})),
 		cache.WithGuildScheduledEventCache(cache.NewGuildScheduledEventCache(&grouped[discord.GuildScheduledEvent]{
-			v, t, kinds.ScheduledEvents, v.ScheduledEvent, v.ScheduledEvents, nil,
+			v, t, kinds.ScheduledEvents, v.ScheduledEvent, v.ScheduledEvents,
 		})),
 		cache.WithGuildSoundboardSoundCache(cache.NewGuildSoundboardSoundCache(&grouped[discord.SoundboardSound]{
-			v, t, kinds.SoundboardSounds, v.SoundboardSound, v.SoundboardSounds, nil,
+			v, t, kinds.SoundboardSounds, v.SoundboardSound, v.SoundboardSounds,
 		})),
 		cache.WithRoleCache(cache.NewRoleCache(&grouped[discord.Role]{
-			v, t, kinds.Roles, v.Role, v.Roles, func(r *discord.Role) { r.GuildID = g },
+			v, t, kinds.Roles, v.Role, v.Roles,
 		})),
 		cache.WithMemberCache(cache.NewMemberCache(&grouped[discord.Member]{
-			v, t, kinds.Members, v.Member, v.Members, func(m *discord.Member) { m.GuildID = g },
+			v, t, kinds.Members, v.Member, v.Members,
 		})),
 		cache.WithPresenceCache(cache.NewPresenceCache(&grouped[discord.Presence]{
-			v, t, kinds.Presences, v.Presence, v.Presences, func(p *discord.Presence) { p.GuildID = g },
+			v, t, kinds.Presences, v.Presence, v.Presences,
 		})),
 		cache.WithVoiceStateCache(cache.NewVoiceStateCache(&grouped[discord.VoiceState]{
-			v, t, kinds.VoiceStates, v.VoiceState, v.VoiceStates, func(s *discord.VoiceState) { s.GuildID = g },
+			v, t, kinds.VoiceStates, v.VoiceState, v.VoiceStates,
 		})),
 		cache.WithMessageCache(cache.NewMessageCache(&grouped[discord.Message]{
-			v, t, kinds.Messages, v.Message, messages, nil,
+			v, t, kinds.Messages, v.Message, messages,
 		})),
 		cache.WithEmojiCache(cache.NewEmojiCache(&grouped[discord.Emoji]{
-			v, t, kinds.Emojis, v.Emoji, v.Emojis, nil,
+			v, t, kinds.Emojis, v.Emoji, v.Emojis,
 		})),
 		cache.WithStickerCache(cache.NewStickerCache(&grouped[discord.Sticker]{
-			v, t, kinds.Stickers, v.Sticker, v.Stickers, nil,
+			v, t, kinds.Stickers, v.Sticker, v.Stickers,
 		})),
 	)
 }
 
 // selfUser is the bot's own user.
-type selfUser struct{ v *botnode.Cache }
+type selfUser struct {
+	v *botnode.Cache
+	t *overlay
+}
 
 // SelfUser implements cache.SelfUserCache.
 func (s selfUser) SelfUser() (discord.OAuth2User, bool) {
+	var old discord.OAuth2User
+	if s.t != nil && s.t.self != nil && json.Unmarshal(s.t.self, &old) == nil {
+		return old, true
+	}
 	u, err := s.v.Self()
 	return u, err == nil
 }
 
 // SetSelfUser implements cache.SelfUserCache.
-func (selfUser) SetSelfUser(discord.OAuth2User) {}
+func (s selfUser) SetSelfUser(discord.OAuth2User) {
+	if s.t != nil {
+		s.t.self = nil
+	}
+}

@@ -154,7 +154,7 @@ func (a *adapter) handle(c *botnode.Context) error {
 		return err
 	}
 	if _, unknown := data.(gateway.EventUnknown); unknown {
-		return nil // disgo lists the type but doesn't decode it
+		return nil // a later disgo may list a type that it doesn't decode
 	}
 	api, err := c.REST()
 	if err != nil {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/botnode/botnode"
 	kinds "github.com/botnode/botnode/cache"
+	"github.com/botnode/botnode/internal/author/payload"
 )
 
 // flat adapts grouped to disgo's ungrouped Cache interface.
@@ -86,19 +87,6 @@ func (c *guildCache) UnavailableGuildIDs() []snowflake.ID {
 	return guilds
 }
 
-// channel decodes a guild channel of any type from JSON.
-type channel struct{ discord.GuildChannel }
-
-// UnmarshalJSON implements json.Unmarshaler.
-func (c *channel) UnmarshalJSON(b []byte) error {
-	var u discord.UnmarshalChannel
-	if err := u.UnmarshalJSON(b); err != nil {
-		return err
-	}
-	c.GuildChannel, _ = u.Channel.(discord.GuildChannel)
-	return nil
-}
-
 // channelCache is disgo's cache of channels and threads.
 type channelCache struct {
 	channelsBelow
@@ -162,12 +150,12 @@ func (c *channels) Get(id snowflake.ID) (discord.GuildChannel, bool) {
 }
 
 func (c *channels) old(id snowflake.ID) (discord.GuildChannel, bool) {
-	var ch channel
+	var ch discord.GuildChannel
 	raw := c.t.old(kinds.Channels, id)
-	if raw == nil || ch.UnmarshalJSON(raw) != nil || ch.GuildChannel == nil {
+	if raw == nil || payload.Unmarshal(raw, &ch, c.t.guild) != nil {
 		return nil, false
 	}
-	return discord.ApplyGuildIDToChannel(ch.GuildChannel, c.t.guild), true
+	return ch, true
 }
 
 // Put implements cache.Cache.

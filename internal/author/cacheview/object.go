@@ -3,7 +3,6 @@
 package cacheview
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -12,6 +11,7 @@ import (
 
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/author/payload"
 )
 
 // Reader runs a function on the caches while they can't change.
@@ -71,42 +71,28 @@ func Object[T any](read Reader, kind cache.Kind, group, id snowflake.ID) (T, err
 		return c.Object(kind, cache.Ref{Group: discord.Snowflake(group), ID: discord.Snowflake(id)})
 	})
 	if err == nil {
-		err = Decode(kind, raw, &out)
+		err = Decode(kind, group, raw, &out)
 	}
 	return out, err
 }
 
-// Decode decodes an object. If disgo can't decode it, the error doesn't quote the object.
-func Decode(kind cache.Kind, raw []byte, into any) error {
-	if json.Unmarshal(raw, into) != nil {
+// Decode decodes an object of a group, as cache.Ref names it. If disgo can't, the error doesn't quote the object.
+func Decode(kind cache.Kind, group snowflake.ID, raw []byte, into any) error {
+	if payload.Unmarshal(raw, into, group) != nil {
 		return fmt.Errorf("botnode: can't decode an object in the %s cache as %T; use Cache.Raw to get its JSON",
 			kind, into)
 	}
 	return nil
 }
 
-// Channel decodes a channel, whose JSON leaves the guild out.
-func Channel(guild snowflake.ID, raw []byte) (dgo.GuildChannel, error) {
-	var out dgo.UnmarshalChannel
-	if err := Decode(cache.Channels, raw, &out); err != nil {
-		return nil, err
-	}
-	ch, ok := out.Channel.(dgo.GuildChannel)
-	if !ok {
-		return nil, fmt.Errorf("botnode: cached channel of type %T is not a guild channel", out.Channel)
-	}
-	return dgo.ApplyGuildIDToChannel(ch, guild), nil
-}
-
 // Member decodes a member from raw and its user from about. The two are cached separately, and about may be nil.
 func Member(guild, user snowflake.ID, raw, about []byte) (m dgo.Member, err error) {
-	if err := Decode(cache.Members, raw, &m); err != nil {
+	if err := Decode(cache.Members, guild, raw, &m); err != nil {
 		return m, err
 	}
-	m.GuildID = guild
 	m.User.ID = user
 	if about != nil {
-		err = Decode(cache.Users, about, &m.User)
+		err = Decode(cache.Users, user, about, &m.User)
 	}
 	return m, err
 }

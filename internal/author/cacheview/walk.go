@@ -101,15 +101,17 @@ func Decoded[T any](seq iter.Seq2[Item, error], f func(Item) (T, error)) iter.Se
 	}
 }
 
-// List walks the objects of a kind in a guild or channel, and lets fix fill in
-// what their JSON leaves out.
-func List[T any](read Reader, kind cache.Kind, group snowflake.ID, fix func(*T)) iter.Seq2[T, error] {
-	return Decoded(read.Of(kind, group), func(x Item) (out T, err error) {
-		if err = Decode(kind, x.Raw, &out); err == nil && fix != nil {
-			fix(&out)
-		}
+// As decodes the objects of a kind that an iterator yields.
+func As[T any](kind cache.Kind, seq iter.Seq2[Item, error]) iter.Seq2[T, error] {
+	return Decoded(seq, func(x Item) (out T, err error) {
+		err = Decode(kind, snowflake.ID(x.Ref.Group), x.Raw, &out)
 		return out, err
 	})
+}
+
+// List walks and decodes the objects of a kind in a guild or channel.
+func List[T any](read Reader, kind cache.Kind, group snowflake.ID) iter.Seq2[T, error] {
+	return As[T](kind, read.Of(kind, group))
 }
 
 // Filter yields the items that want accepts, and all errors.

@@ -1,6 +1,6 @@
-// Package payload decodes Discord's events into disgo's types. Discord adds kinds of channels and
-// the like at any time, and disgo rejects a whole event that contains an unknown one. This package
-// drops the unknown part instead, where that can't mislead a handler.
+// Package payload decodes Discord's events and objects into disgo's types. Discord adds kinds of channels and the like
+// at any time, and disgo rejects a whole event that contains an unknown one. This package drops the unknown part
+// instead, where that can't mislead a handler. It also fills in the fields that disgo leaves empty or misreads.
 package payload
 
 import (

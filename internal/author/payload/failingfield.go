@@ -16,7 +16,7 @@ func failingField(obj []byte, reads func([]byte) bool) string {
 
 // search implements failingField, down to a depth. It first looks for a field whose removal makes obj readable.
 func search(obj []byte, reads func([]byte) bool, depth int) string {
-	if depth == 0 || len(obj) == 0 || obj[0] != '{' {
+	if depth == 0 || !isObject(obj) {
 		return ""
 	}
 	within := func(name string, val []byte) string {

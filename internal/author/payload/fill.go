@@ -1,6 +1,8 @@
 package payload
 
 import (
+	"reflect"
+
 	dgo "github.com/disgoorg/disgo/discord"
 	"github.com/disgoorg/disgo/gateway"
 	"github.com/disgoorg/snowflake/v2"
@@ -26,28 +28,43 @@ func filled(event gateway.EventData) gateway.EventData {
 		setGuilds(e.Presences, e.GuildID)
 	case gateway.EventGuildStickersUpdate:
 		setGuilds(e.Stickers, e.GuildID)
+	case gateway.EventGuildSoundboardSoundsUpdate:
+		setGuilds(e.SoundboardSounds, e.GuildID)
+	case gateway.EventSoundboardSounds:
+		setGuilds(e.SoundboardSounds, e.GuildID)
+	case gateway.EventThreadListSync:
+		setGuilds(e.Threads, e.GuildID)
 	case gateway.EventThreadMembersUpdate:
 		for i := range e.AddedMembers {
-			e.AddedMembers[i].Member.GuildID = e.GuildID
+			added := &e.AddedMembers[i]
+			added.Member.GuildID = e.GuildID
+			if added.Presence != nil {
+				added.Presence.GuildID = e.GuildID
+			}
 		}
 	case gateway.EventTypingStart:
 		if e.Member != nil && e.GuildID != nil {
 			e.Member.GuildID = *e.GuildID
+			e.User = e.Member.User
 		}
+		return e
 	case gateway.EventVoiceStateUpdate:
 		e.Member.GuildID = e.GuildID
-		return e // e is a copy; the other cases change the event through a pointer or a slice
+		return e
 	}
-	return event
+	return event // e is a copy, but the cases that get here have changed the event through a pointer or a slice
 }
 
 func fillMessage(m *dgo.Message) {
 	if m.Member != nil {
 		m.Member.User = m.Author
 	}
+	if m.ReferencedMessage != nil && m.ReferencedMessage.GuildID == nil && m.GuildID != nil {
+		m.ReferencedMessage.GuildID = new(*m.GuildID)
+	}
 }
 
-// fillResolved gives the members that a user has chosen in an interaction their guild.
+// fillResolved gives the members and roles that a user has chosen in an interaction their guild.
 func fillResolved(i dgo.Interaction) {
 	var data any
 	switch x := i.(type) {
@@ -61,56 +78,72 @@ func fillResolved(i dgo.Interaction) {
 	if data == nil || i.GuildID() == nil {
 		return
 	}
-	members := resolvedMembers(data)
+	members, roles := resolvedOf(data)
 	for id, m := range members {
 		m.GuildID = *i.GuildID()
 		members[id] = m
 	}
+	for id, r := range roles {
+		r.GuildID = *i.GuildID()
+		roles[id] = r
+	}
 }
 
-func resolvedMembers(data any) map[snowflake.ID]dgo.ResolvedMember {
+func resolvedOf(data any) (map[snowflake.ID]dgo.ResolvedMember, map[snowflake.ID]dgo.Role) {
 	switch d := data.(type) {
 	case dgo.SlashCommandInteractionData:
-		return d.Resolved.Members
+		return d.Resolved.Members, d.Resolved.Roles
 	case dgo.UserCommandInteractionData:
-		return d.Resolved.Members
+		return d.Resolved.Members, nil
 	case dgo.UserSelectMenuInteractionData:
-		return d.Resolved.Members
+		return d.Resolved.Members, nil
+	case dgo.RoleSelectMenuInteractionData:
+		return nil, d.Resolved.Roles
 	case dgo.MentionableSelectMenuInteractionData:
-		return d.Resolved.Members
+		return d.Resolved.Members, d.Resolved.Roles
 	case dgo.ModalSubmitInteractionData:
-		return d.Resolved.Members
+		return d.Resolved.Members, d.Resolved.Roles
 	}
-	return nil
+	return nil, nil
 }
 
 func fillGuild(g *dgo.GatewayGuild) {
+	fillRestGuild(&g.RestGuild)
 	setGuilds(g.Channels, g.ID)
 	setGuilds(g.Threads, g.ID)
-	setGuilds(g.Roles, g.ID)
 	setGuilds(g.Members, g.ID)
 	setGuilds(g.VoiceStates, g.ID)
+	setGuilds(g.Presences, g.ID)
+	setGuilds(g.StageInstances, g.ID)
+	setGuilds(g.GuildScheduledEvents, g.ID)
+	setGuilds(g.SoundboardSounds, g.ID)
+}
+
+func fillRestGuild(g *dgo.RestGuild) {
+	setGuilds(g.Roles, g.ID)
 	setGuilds(g.Emojis, g.ID)
 	setGuilds(g.Stickers, g.ID)
-	setGuilds(g.Presences, g.ID)
 }
 
 func setGuilds[T any](objects []T, guild snowflake.ID) {
 	for i := range objects {
-		SetGuild(&objects[i], guild)
+		setGuild(&objects[i], guild)
 	}
 }
 
-// SetGuild sets the guild id of an object. object is a pointer to one of disgo's types; other values stay unchanged.
-func SetGuild(object any, guild snowflake.ID) {
+// setGuild sets the guild id of an object. object is a pointer to one of disgo's types; other values stay unchanged.
+func setGuild(object any, guild snowflake.ID) {
 	if guild == 0 {
 		return
 	}
 	switch o := object.(type) {
 	case *dgo.GuildChannel:
 		*o = dgo.ApplyGuildIDToChannel(*o, guild)
-	case *dgo.GuildThread:
-		*o = dgo.ApplyGuildIDToThread(*o, guild)
+	case dgo.GuildChannel: // a pointer to one kind of channel, whose guild only that function can set
+		channel := reflect.ValueOf(o).Elem()
+		if value, ok := channel.Interface().(dgo.GuildChannel); ok {
+			channel.Set(reflect.ValueOf(dgo.ApplyGuildIDToChannel(value, guild)))
+		}
 	case *dgo.Role:
 		o.GuildID = guild
 	case *dgo.Member:
@@ -120,8 +153,14 @@ func SetGuild(object any, guild snowflake.ID) {
 	case *dgo.Emoji:
 		o.GuildID = guild
 	case *dgo.Sticker:
-		o.GuildID = &guild
+		o.GuildID = new(guild)
 	case *dgo.Presence:
 		o.GuildID = guild
+	case *dgo.StageInstance:
+		o.GuildID = guild
+	case *dgo.GuildScheduledEvent:
+		o.GuildID = guild
+	case *dgo.SoundboardSound:
+		o.GuildID = new(guild)
 	}
 }

@@ -55,14 +55,14 @@ var frequent = map[gateway.EventType]func(d []byte) (gateway.EventData, error){
 	gateway.EventTypeVoiceStateUpdate:      plain[gateway.EventVoiceStateUpdate],
 }
 
-// unmarshal is disgo's UnmarshalEventData, but faster.
+// unmarshal is unmarshalMended, but faster.
 func unmarshal(event gateway.EventType, d []byte) (gateway.EventData, error) {
 	if fast := frequent[event]; fast != nil && knownDisgo() {
 		if v, err := fast(d); err == nil {
 			return v, nil
 		}
 	}
-	return gateway.UnmarshalEventData(d, event)
+	return unmarshalMended(event, d)
 }
 
 // plain decodes an event that has no UnmarshalJSON.

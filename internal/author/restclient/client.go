@@ -8,6 +8,7 @@ import (
 	disgorest "github.com/disgoorg/disgo/rest"
 
 	"github.com/botnode/botnode/discord/rest"
+	"github.com/botnode/botnode/internal/author/payload"
 )
 
 // New returns a client for requests outside handlers. trip adds the bot's token, and api is the
@@ -25,7 +26,7 @@ func (p plainClient) Do(endpoint *disgorest.CompiledEndpoint, body, into any, op
 	if endpoint, err = checkedEndpoint(endpoint); err != nil {
 		return err
 	}
-	return p.Client.Do(endpoint, body, into, opts...)
+	return p.Client.Do(endpoint, body, payload.Result(into), opts...)
 }
 
 // checkedEndpoint returns the endpoint with a path that is safe to send, or an error. disgo inserts values

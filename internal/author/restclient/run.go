@@ -10,6 +10,7 @@ import (
 	disgorest "github.com/disgoorg/disgo/rest"
 
 	"github.com/botnode/botnode/discord/rest"
+	"github.com/botnode/botnode/internal/author/payload"
 	"github.com/botnode/botnode/internal/diagnostics/story"
 )
 
@@ -104,7 +105,7 @@ func (c *contextClient) Do(endpoint *disgorest.CompiledEndpoint, body, into any,
 			return err
 		}
 	}
-	err = c.Client.Do(endpoint, body, into,
+	err = c.Client.Do(endpoint, body, payload.Result(into),
 		append([]disgorest.RequestOpt{disgorest.WithCtx(c.run.Context)}, opts...)...)
 	if err == nil {
 		c.run.noteAnswer(endpoint.Endpoint, body)
