@@ -90,7 +90,7 @@ func (c *call) mayPost(b *messageBody) *reply {
 	have := c.botMay()
 	state := g.state(channel)
 	switch {
-	case state.Type == channelCategory:
+	case state.Type == channelCategory, state.Type == channelForum:
 		return refuse(http.StatusBadRequest, 50008, "Cannot send messages in a non-text channel")
 	case state.locked() && !have.has(ManageThreads):
 		return threadLocked()

@@ -1,9 +1,6 @@
 package sim
 
-import (
-	"fmt"
-	"slices"
-)
+import "slices"
 
 // This file has the everyday changes of a guild, for tests that choose each change themselves. Mutate makes random
 // changes.
@@ -72,7 +69,7 @@ func (s *Server) JoinVoice(guildID, user ID) error {
 	return s.changeMember(guildID, user, func(g *guild) error {
 		for _, id := range g.channels.keys {
 			if read[struct{ Type int }](g.channels.rows[id]).Type == channelVoice {
-				s.changes.putVoice(g, user, id, fmt.Sprintf("%032x", uint64(user)), false, false)
+				s.changes.putVoice(g, user, id, voiceSession(user), false, false)
 				return nil
 			}
 		}
@@ -86,7 +83,7 @@ func (s *Server) MoveVoice(guildID, user, channel ID) error {
 		if g.channels.rows[channel] == nil {
 			return ErrUnknown
 		}
-		s.changes.putVoice(g, user, channel, fmt.Sprintf("%032x", uint64(user)), false, false)
+		s.changes.putVoice(g, user, channel, voiceSession(user), false, false)
 		return nil
 	})
 }

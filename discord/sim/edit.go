@@ -50,8 +50,8 @@ func (s *Server) edit(e edit) (*edited, *reply) {
 	}
 	b := &out.body
 	fields := obj{
-		"content": b.Content, "embeds": orList(b.Embeds), "components": orList(b.Components), "flags": b.Flags,
-		"attachments": files,
+		"content": b.Content, "embeds": completedEmbeds(b.Embeds), "flags": b.Flags, "attachments": files,
+		"components": completedComponents(b.Components, e.id),
 	}
 	if patch.Poll != nil {
 		fields["poll"] = patch.Poll.object()

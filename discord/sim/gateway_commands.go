@@ -273,9 +273,12 @@ func (c *conn) requestSounds(s *session, d json.RawMessage) int {
 	if json.Unmarshal(d, &p) != nil {
 		return 4002
 	}
-	for _, g := range p.GuildIDs {
-		if s.owns(g) {
-			s.push(g, "SOUNDBOARD_SOUNDS", encode(obj{"guild_id": g, "soundboard_sounds": []any{}}))
+	w := c.srv.world
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, id := range p.GuildIDs {
+		if g := w.guildOf(id); g != nil && s.owns(id) {
+			s.push(id, "SOUNDBOARD_SOUNDS", encode(obj{"guild_id": id, "soundboard_sounds": g.listOf(sounds)}))
 		}
 	}
 	return 0

@@ -236,7 +236,7 @@ func TestVoiceAndPresence(t *testing.T) {
 		mustHave(t, string(c.event("VOICE_STATE_UPDATE").D), c.sid)
 		mustHave(t, string(c.event("VOICE_SERVER_UPDATE").D), `"endpoint"`)
 		truth, _ = srv.Truth(g)
-		want(t, "in voice", len(truth.VoiceStates), 1)
+		want(t, "in voice", truth.VoiceStates[sim.BotID] != nil, true)
 		// A repeat gets no answer, and a change of the flags gets no voice server.
 		c.send(4, m{"guild_id": g, "channel_id": voice, "self_mute": true, "self_deaf": false})
 		c.send(4, m{"guild_id": g, "channel_id": voice, "self_mute": true, "self_deaf": true})

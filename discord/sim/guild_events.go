@@ -18,9 +18,26 @@ type changes struct {
 // in adds guild_id, which events carry and the state doesn't.
 func (g *guild) in(r raw) raw { return splice(r, "guild_id", quoted(g.id)) }
 
+// allIn returns rows as a JSON array, each with guild_id.
+func (g *guild) allIn(rows []raw) raw {
+	out := make([]raw, len(rows))
+	for i, r := range rows {
+		out[i] = g.in(r)
+	}
+	return joinArray(out)
+}
+
+// channelIn is like in for a channel or a thread. It leaves out the bot's membership of a thread, which GUILD_CREATE
+// has, and the events about a thread don't repeat.
+func (g *guild) channelIn(r raw) raw {
+	o := decode(r)
+	delete(o, "member")
+	return g.in(encode(o))
+}
+
 func (c *changes) guildUpdate(g *guild, fields obj) {
 	g.base = with(g.base, fields)
-	c.hub.emit(g.id, "GUILD_UPDATE", g.object())
+	c.hub.emit(g.id, "GUILD_UPDATE", g.in(g.object()))
 }
 
 func (c *changes) channelCreate(g *guild, kind int, name string, fields obj) ID {
@@ -41,14 +58,22 @@ func (c *changes) channelUpdate(g *guild, id ID, fields obj) raw {
 	return r
 }
 
-// channelDelete also disconnects the channel's voice users and deletes its threads. Whether Discord
-// sends THREAD_DELETE for those is undocumented, so it is a switch.
+// channelDelete also disconnects the channel's voice users, ends its stage, takes a category's channels out of it, and
+// deletes the channel's threads. Whether Discord sends THREAD_DELETE for those is undocumented, so it is a switch.
 func (c *changes) channelDelete(g *guild, id ID) raw {
 	r := g.channels.rows[id]
 	shown := g.shown(id)
 	for _, u := range sortedKeys(g.voice) {
 		if decode(g.voice[u])["channel_id"] == id.String() {
 			c.putVoice(g, u, 0, "", false, false)
+		}
+	}
+	if stage := g.stageIn(id); stage != 0 {
+		c.featureDelete(g, stages, stage)
+	}
+	for _, child := range g.channels.keys {
+		if g.state(child).Parent == id {
+			c.channelUpdate(g, child, obj{"parent_id": nil})
 		}
 	}
 	for _, t := range slices.Clone(g.threads.keys) {
@@ -84,9 +109,9 @@ func (c *changes) threadUpdate(g *guild, id ID, fields obj) raw {
 	if !g.sees(id) {
 		return r
 	}
-	c.hub.emit(g.id, "THREAD_UPDATE", g.in(r))
+	c.hub.emit(g.id, "THREAD_UPDATE", g.channelIn(r))
 	if c.opts.ThreadChannels {
-		c.hub.emit(g.id, "CHANNEL_UPDATE", g.in(r))
+		c.hub.emit(g.id, "CHANNEL_UPDATE", g.channelIn(r))
 	}
 	return r
 }

@@ -143,7 +143,8 @@ func (c *conn) start(p *identifyData, rec Identify, enter func(Identify)) {
 
 func (s *Server) readyData(sess *session, c *conn, guilds []obj) raw {
 	return encode(obj{
-		"v": max(c.version, 6), "user": s.selfUser(), "guilds": guilds, "session_id": sess.id, "session_type": "normal",
+		"v": max(c.version, 6), "user": raw(withUserFlags(s.selfUser())), "guilds": guilds, "session_id": sess.id,
+		"session_type": "normal", "auth": obj{}, "game_relationships": []any{},
 		"resume_gateway_url": s.resumeFor(c.host), "shard": sess.shard,
 		"application":   obj{"id": BotID, "flags": s.applicationFlags()},
 		"user_settings": obj{}, "private_channels": []any{}, "relationships": []any{}, "presences": []any{},

@@ -15,6 +15,7 @@ const (
 	intentReactions    = 1 << 10
 	intentTyping       = 1 << 11
 	intentContent      = 1 << 15
+	intentScheduled    = 1 << 16
 	// The direct-message twin of a guild intent is three bits above it.
 	dmShift = 3
 
@@ -32,6 +33,10 @@ var intentOf = map[string]int64{
 	"GUILD_MEMBER_ADD": intentMembers, "GUILD_MEMBER_UPDATE": intentMembers, "GUILD_MEMBER_REMOVE": intentMembers,
 	"GUILD_BAN_ADD": intentModeration, "GUILD_BAN_REMOVE": intentModeration,
 	"GUILD_EMOJIS_UPDATE": intentExpressions, "GUILD_STICKERS_UPDATE": intentExpressions,
+	"GUILD_SOUNDBOARD_SOUND_CREATE": intentExpressions, "GUILD_SOUNDBOARD_SOUND_UPDATE": intentExpressions,
+	"GUILD_SOUNDBOARD_SOUND_DELETE": intentExpressions, "GUILD_SCHEDULED_EVENT_CREATE": intentScheduled,
+	"GUILD_SCHEDULED_EVENT_UPDATE": intentScheduled, "GUILD_SCHEDULED_EVENT_DELETE": intentScheduled,
+	"STAGE_INSTANCE_CREATE": intentGuilds, "STAGE_INSTANCE_UPDATE": intentGuilds, "STAGE_INSTANCE_DELETE": intentGuilds,
 	"GUILD_INTEGRATIONS_UPDATE": intentIntegrations, "WEBHOOKS_UPDATE": intentWebhooks,
 	"INVITE_CREATE": intentInvites, "INVITE_DELETE": intentInvites,
 	"VOICE_STATE_UPDATE": intentVoice, "PRESENCE_UPDATE": intentPresences,

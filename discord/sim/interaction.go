@@ -18,12 +18,13 @@ type interaction struct {
 	at          time.Time
 	acked       bool
 	kind        int
-	name        string // of a command
-	message     ID     // the message whose component was used
-	updatable   bool   // it comes from a component, or from a modal that a component opened
-	original    ID     // the message that "@original" names
-	posted      bool   // the ledger has a message of it
-	onlyPrivate bool   // all its messages are ephemeral
+	name        string       // of a command
+	message     ID           // the message whose component was used
+	updatable   bool         // it comes from a component, or from a modal that a component opened
+	original    ID           // the message that "@original" names
+	posted      bool         // the ledger has a message of it
+	onlyPrivate bool         // all its messages are ephemeral
+	opener      *interaction // what was answered with the modal that this one submits
 	followUps   int
 	callback    Callback
 	update      *Posted // the component's message after a CallbackUpdate
@@ -115,7 +116,7 @@ func (s *Server) Interact(in Interact) (*Interacted, error) {
 	w := s.world
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	updatable := s.acts.source(&in)
+	opener, updatable := s.acts.source(&in)
 	a, err := w.actor(in.Guild, in.Channel, in.User, in.DM)
 	if err != nil {
 		return nil, err
@@ -136,7 +137,7 @@ func (s *Server) Interact(in Interact) (*Interacted, error) {
 	x := &interaction{
 		id: id, channel: a.channel, guild: in.Guild, user: a.user, at: time.Now(), message: in.Message, name: in.Name,
 		token: fmt.Sprintf("aW50ZXJhY3Rpb246%d", id), kind: cmp.Or(in.Type, interactionCommand), updatable: updatable,
-		onlyPrivate: in.NoExternalApps && a.channel == ForeignChannel,
+		onlyPrivate: in.NoExternalApps && a.channel == ForeignChannel, opener: opener,
 	}
 	s.acts.mu.Lock()
 	s.acts.byID[id] = x
@@ -151,18 +152,19 @@ func (s *Server) Interact(in Interact) (*Interacted, error) {
 	return sent, nil
 }
 
-// source reports whether the answer to an interaction may update a message. If the interaction submits a modal that a
-// component has opened, source also sets the channel and the message of in to those of that component.
-func (a *interactions) source(in *Interact) (updatable bool) {
+// source returns the interaction that has opened the modal which in submits, if any, and reports whether the answer to
+// in may update a message. If a component has opened the modal, source also sets the channel and the message of in to
+// those of that component.
+func (a *interactions) source(in *Interact) (opener *interaction, updatable bool) {
 	if in.Type != interactionModal {
-		return in.Type == interactionComponent
+		return nil, in.Type == interactionComponent
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	customID, _ := in.Data["custom_id"].(string)
-	opener := a.modals[customID]
+	opener = a.modals[customID]
 	if opener == nil || in.Message != 0 {
-		return true
+		return opener, true
 	}
 	sameChannel := cmp.Or(in.Channel, opener.channel) == opener.channel
 	movedToDM := in.DM && opener.guild != 0
@@ -170,7 +172,7 @@ func (a *interactions) source(in *Interact) (updatable bool) {
 		in.Channel = opener.channel
 		in.Message = opener.message
 	}
-	return opener.updatable
+	return opener, opener.updatable
 }
 
 // interactionData returns the field "data" of an interaction.
@@ -205,7 +207,7 @@ func (s *Server) interactionEvent(x *interaction, a actor, data obj, locale stri
 	body := obj{
 		"id": x.id, "application_id": BotID, "type": x.kind, "data": data, "channel_id": x.channel, "token": x.token,
 		"version": 1, "app_permissions": w.may(BotID, x.channel), "locale": locale, "entitlements": []any{},
-		"authorizing_integration_owners": x.owners(), "attachment_size_limit": 26214400,
+		"authorizing_integration_owners": x.owners(), "attachment_size_limit": 26214400, "entitlement_sku_ids": []ID{},
 	}
 	switch g := a.guild; {
 	case IsForeign(x.channel):
@@ -217,7 +219,7 @@ func (s *Server) interactionEvent(x *interaction, a actor, data obj, locale stri
 		body["guild_locale"] = "en-US"
 		body["context"] = contextGuild
 		body["guild"] = obj{"id": g.id, "locale": "en-US", "features": []any{}}
-		body["channel"] = g.in(g.row(x.channel))
+		body["channel"] = splice(g.channelIn(g.row(x.channel)), "permissions", encode(w.may(x.user, x.channel)))
 	default:
 		body["user"], _ = w.user(x.user)
 		body["context"] = contextBotDM

@@ -76,8 +76,8 @@ func newTemplate(g *guild, channel, author ID, pad int) *template {
 	t.head = []byte(`{"type":0,"tts":false,"pinned":false,"mentions":[],"mention_roles":[],` +
 		`"mention_everyone":false,"member":`)
 	t.head = append(t.head, encode(m)...)
-	t.head = append(t.head, `,"flags":0,"edited_timestamp":null,"components":[],"channel_type":0,`+
-		`"channel_id":"`+channel.String()+
+	t.head = append(t.head, `,"flags":0,"edited_timestamp":null,"components":[],"channel_type":`+
+		strconv.Itoa(g.state(channel).Type)+`,"channel_id":"`+channel.String()+
 		`","guild_id":"`+g.id.String()+`","attachments":[],"author":`...)
 	t.head = append(t.head, user...)
 	t.head = append(t.head, `,"id":"`...)

@@ -148,8 +148,7 @@ func mutateVoice(s *Server, g *guild) {
 	case in && rng.IntN(2) == 0:
 		s.changes.putVoice(g, id, 0, "", false, false)
 	case len(channels) > 0:
-		s.changes.putVoice(g, id, channels[rng.IntN(len(channels))], fmt.Sprintf("%032x", uint64(id)),
-			rng.IntN(2) == 0, false)
+		s.changes.putVoice(g, id, channels[rng.IntN(len(channels))], voiceSession(id), rng.IntN(2) == 0, false)
 	default:
 		s.changes.channelCreate(g, 2, fmt.Sprintf("voice-%d", rng.IntN(1000)), obj{})
 	}

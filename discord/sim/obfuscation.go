@@ -8,9 +8,14 @@ const (
 
 // Types of channels.
 const (
+	channelText          = 0
+	channelDM            = 1
 	channelVoice         = 2
 	channelCategory      = 4
+	channelAnnouncement  = 5
 	channelPrivateThread = 12
+	channelStage         = 13
+	channelForum         = 15
 )
 
 // sees reports whether the bot gets the events of a channel or a thread.

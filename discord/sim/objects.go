@@ -1,9 +1,18 @@
 package sim
 
-import "fmt"
+import (
+	"fmt"
+	"maps"
+)
 
-// The objects that make a guild, with every field that Discord's documents list
-// as always present (resources/guild.mdx, channel.mdx, emoji.mdx).
+// This file has the objects that make a guild, with the fields that Discord always sends. Tests hold them against its
+// OpenAPI file and against samples.
+
+// objectVersion is the undocumented field "version" that the gateway gives a guild and its objects.
+const objectVersion = 1_700_000_000_000
+
+// threadTime is when every thread was created and joined.
+const threadTime = "2024-01-02T03:04:05.000000+00:00"
 
 func baseGuild(g *guild) raw {
 	return encode(obj{
@@ -16,7 +25,9 @@ func baseGuild(g *guild) raw {
 		"vanity_url_code": nil, "premium_tier": 0, "premium_subscription_count": 0, "preferred_locale": "en-US",
 		"rules_channel_id": nil, "safety_alerts_channel_id": nil, "public_updates_channel_id": nil, "hub_type": nil,
 		"premium_progress_bar_enabled": false, "nsfw": false, "nsfw_level": 0, "incidents_data": nil,
-		"latest_onboarding_question_id": nil, "home_header": nil,
+		"latest_onboarding_question_id": nil, "home_header": nil, "inventory_settings": nil, "profile": nil,
+		"owner_configured_content_level": 0, "premium_progress_bar_enabled_user_updated_at": nil,
+		"version": objectVersion,
 	})
 }
 
@@ -25,30 +36,38 @@ func roleObject(id ID, name string, pos int) raw {
 		"id": id, "name": name, "color": pos * 1001, "hoist": false, "position": pos, "permissions": memberPermissions,
 		"managed": false, "mentionable": false, "icon": nil, "unicode_emoji": nil, "flags": 0, "description": nil,
 		"colors": obj{"primary_color": pos * 1001, "secondary_color": nil, "tertiary_color": nil},
+		"tags":   obj{}, "version": objectVersion,
 	})
 }
 
 func channelObject(id ID, kind int, name string, pos int) raw {
 	o := obj{
 		"id": id, "type": kind, "name": name, "position": pos, "permission_overwrites": []any{}, "parent_id": nil,
-		"flags": 0, "nsfw": false, "rate_limit_per_user": 0, "last_message_id": nil,
+		"flags": 0, "version": objectVersion,
 	}
-	switch kind {
-	case channelVoice:
-		o["bitrate"] = 64000
-		o["user_limit"] = 0
-		o["rtc_region"] = nil
-	case 0, 5:
-		o["topic"] = nil
-		o["last_pin_timestamp"] = nil
+	if kind != channelCategory {
+		maps.Copy(o, obj{"nsfw": false, "rate_limit_per_user": 0, "last_message_id": nil})
 	}
+	maps.Copy(o, channelFields[kind])
 	return encode(o)
+}
+
+// channelFields has the fields that only some types of channel have.
+var channelFields = map[int]obj{
+	channelText:         {"topic": nil, "last_pin_timestamp": nil},
+	channelAnnouncement: {"topic": nil, "last_pin_timestamp": nil},
+	channelVoice:        {"bitrate": 64000, "user_limit": 0, "rtc_region": nil, "status": nil},
+	channelStage:        {"bitrate": 64000, "user_limit": 0, "rtc_region": nil, "status": nil, "topic": nil},
+	channelForum: {
+		"topic": nil, "template": "", "available_tags": []any{}, "default_reaction_emoji": nil,
+		"default_sort_order": nil, "default_forum_layout": 0, "default_tag_setting": "match_some",
+	},
 }
 
 func emojiObject(id ID, name string) raw {
 	return encode(obj{
 		"id": id, "name": name, "roles": []any{}, "require_colons": true, "managed": false,
-		"animated": false, "available": true,
+		"animated": false, "available": true, "version": objectVersion,
 	})
 }
 
@@ -57,10 +76,18 @@ func threadObject(id, parent, owner ID, name string) raw {
 		"id": id, "type": 11, "parent_id": parent, "owner_id": owner, "name": name, "last_message_id": nil,
 		"rate_limit_per_user": 0, "message_count": 0, "member_count": 1, "total_message_sent": 0, "flags": 0,
 		"thread_metadata": obj{
-			"archived": false, "auto_archive_duration": 1440, "archive_timestamp": "2024-01-02T03:04:05.000000+00:00",
-			"create_timestamp": "2024-01-02T03:04:05.000000+00:00", "locked": false,
+			"archived": false, "auto_archive_duration": 1440, "archive_timestamp": threadTime,
+			"create_timestamp": threadTime, "locked": false,
 		},
 	})
+}
+
+// ownMembership is the field "member" of a thread that the bot has joined, as GUILD_CREATE has it.
+var ownMembership = encode(obj{"flags": 1, "join_timestamp": threadTime, "muted": false, "mute_config": nil})
+
+// threadMember is a user's membership of a thread, as the REST API has it.
+func threadMember(thread, user ID) raw {
+	return with(ownMembership, obj{"id": thread, "user_id": user})
 }
 
 func presenceObject(user ID, status string) raw {
@@ -73,9 +100,12 @@ func voiceObject(user, channel ID, session string, mute, deaf bool) raw {
 	return encode(obj{
 		"user_id": user, "channel_id": channel, "session_id": session, "deaf": false, "mute": false,
 		"self_deaf": deaf, "self_mute": mute, "self_video": false, "suppress": false,
-		"request_to_speak_timestamp": nil,
+		"request_to_speak_timestamp": nil, "discoverable": true,
 	})
 }
+
+// voiceSession returns the session_id of a simulated user's voice state.
+func voiceSession(user ID) string { return fmt.Sprintf("%032x", uint64(user)) }
 
 // guildView is what decides which members a GUILD_CREATE lists.
 type guildView struct {
@@ -83,10 +113,16 @@ type guildView struct {
 	threshold int
 }
 
+// hugeGuild is the number of members above which GUILD_CREATE is always as without the presence intent.
+const hugeGuild = 75_000
+
 // create renders GUILD_CREATE (events/gateway-events.mdx, "Guild Create" and "Request Guild Members"). It doesn't
 // always list all members. Without the presence intent, it lists only the bot and the members in voice channels. In a
 // guild above the large threshold, it lists only the members who are online or in voice channels.
 func (g *guild) create(v guildView) raw {
+	if g.members.count() > hugeGuild {
+		v.intents &^= intentPresences
+	}
 	var members []raw
 	all := v.intents&intentPresences != 0 && g.members.count() <= v.threshold
 	if all {
@@ -110,16 +146,20 @@ func (g *guild) create(v guildView) raw {
 	}{
 		{"roles", g.roles.array()},
 		{"emojis", g.emojis.array()},
-		{"stickers", raw("[]")},
+		{"stickers", g.listOf(stickers)},
 		{"channels", g.shownChannels()},
-		{"threads", joinArray(g.visible(&g.threads))},
+		{"threads", g.allIn(g.visible(&g.threads))},
 		{"voice_states", joinArray(sortedRows(g.voice))},
 		{"members", joinArray(members)},
 		{"presences", joinArray(presences)},
-		{"stage_instances", raw("[]")},
-		{"guild_scheduled_events", raw("[]")},
-		{"soundboard_sounds", raw("[]")},
+		{"stage_instances", g.listOf(stages)},
+		{"guild_scheduled_events", g.listOf(scheduledEvents)},
+		{"soundboard_sounds", g.listOf(sounds)},
 		{"embedded_activities", raw("[]")},
+		{"activity_instances", raw("[]")},
+		{"lazy", raw("true")},
+		{"premium_features", raw("null")},
+		{"moderator_reporting", raw("null")},
 		{"application_command_counts", raw("{}")},
 	} {
 		b = append(b, `,"`+part.key+`":`...)
@@ -164,5 +204,7 @@ func (g *guild) object() raw {
 	b = append(b, g.roles.array()...)
 	b = append(b, `,"emojis":`...)
 	b = append(b, g.emojis.array()...)
-	return append(b, `,"stickers":[]}`...)
+	b = append(b, `,"stickers":`...)
+	b = append(b, g.listOf(stickers)...)
+	return append(b, '}')
 }

@@ -39,8 +39,12 @@ type Options struct {
 	Threads int
 	// Presences is the number of members of each guild that are online; default 5.
 	Presences int
+	// Bare leaves out what each guild has on top of these numbers: a category with an announcement channel, a forum and
+	// a stage, a stage instance and its speaker, a sticker, a sound, a scheduled event and the boosters' role.
+	// It is for measurements that name their guilds' size.
+	Bare bool
 	// Varied makes guilds differ as real ones do, for measurements. Each has 5 to 50 channels, 3 to 38 roles, up to
-	// 40 emojis and no thread, whatever the fields above say. Members is the mean of a log-normal distribution, and a
+	// 40 emojis and nothing else, whatever the fields above say. Members is the mean of a log-normal distribution, and a
 	// tenth of them are online. Ids come from ten years, and names and hashes don't repeat.
 	Varied bool
 	// Seed makes the world and its random changes repeatable; default 1.

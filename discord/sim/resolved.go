@@ -62,7 +62,7 @@ func (w *world) resolveID(out obj, a actor, kind int, id ID) {
 		}
 	case kind == optionChannel && g != nil && g.row(id) != nil: // also one that the bot can't view
 		put(out, "channels", id,
-			with(g.row(id), obj{"permissions": w.may(a.user, id), "app_permissions": w.may(BotID, id)}))
+			with(g.channelIn(g.row(id)), obj{"permissions": w.may(a.user, id), "app_permissions": w.may(BotID, id)}))
 	}
 }
 

@@ -116,7 +116,7 @@ func newREST(s *Server) *rest {
 	x := &rest{srv: s, routes: map[string][]*route{}, limits: newLimits(&s.opts)}
 	for _, table := range [][]route{
 		gatewayRoutes(), userRoutes(), messageRoutes(), channelRoutes(), threadRoutes(), guildRoutes(), memberRoutes(),
-		commandRoutes(), interactionRoutes(), miscRoutes(),
+		featureRoutes(), commandRoutes(), interactionRoutes(), miscRoutes(),
 	} {
 		for i := range table {
 			r := &table[i]
@@ -348,6 +348,7 @@ func (rep *reply) write(w http.ResponseWriter, compress bool) {
 	} else if !isRaw {
 		b = encode(rep.body)
 	}
+	b = withUserFlags(b)
 	if compress {
 		w.Header().Set("Content-Encoding", "gzip")
 		b = gzipped(b)

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"time"
 )
 
 func channelRoutes() []route {
@@ -72,7 +73,7 @@ func getChannel(c *call) reply {
 	if g == nil {
 		return unknown(10003, "Channel")
 	}
-	return ok(g.in(r))
+	return ok(g.channelIn(r))
 }
 
 func editChannel(c *call) reply {
@@ -95,7 +96,7 @@ func editChannel(c *call) reply {
 	}
 	fields := g.threadMetadata(c.id(0), pickFields(f, "archived", "auto_archive_duration", "locked"))
 	maps.Copy(fields, pickFields(f, "name", "rate_limit_per_user", "flags"))
-	return ok(g.in(c.srv.changes.threadUpdate(g, c.id(0), fields)))
+	return ok(g.channelIn(c.srv.changes.threadUpdate(g, c.id(0), fields)))
 }
 
 func dropChannel(c *call) reply {
@@ -107,7 +108,7 @@ func dropChannel(c *call) reply {
 	case g == nil:
 		return unknown(10003, "Channel")
 	case thread:
-		return ok(g.in(c.srv.changes.threadDelete(g, c.id(0), true)))
+		return ok(g.channelIn(c.srv.changes.threadDelete(g, c.id(0), true)))
 	}
 	return ok(g.in(c.srv.changes.channelDelete(g, c.id(0))))
 }
@@ -136,13 +137,7 @@ func (c *call) overwrite(replacement ...overwrite) reply {
 }
 
 func listChannels(c *call) reply {
-	return c.inGuild(func(g *guild) reply {
-		out := []raw{}
-		for _, r := range g.visible(&g.channels) {
-			out = append(out, g.in(r))
-		}
-		return ok(joinArray(out))
-	})
+	return c.inGuild(func(g *guild) reply { return ok(g.allIn(g.visible(&g.channels))) })
 }
 
 // inGuild runs f under the world's lock for the guild of the path.
@@ -193,7 +188,8 @@ func moveChannels(c *call) reply {
 // (topics/threads.mdx).
 func createThread(c *call) reply {
 	var b struct {
-		Name string `json:"name"`
+		Name    string      `json:"name"`
+		Message messageBody `json:"message"`
 	}
 	if !c.json(&b) || b.Name == "" {
 		return invalidForm("name", "BASE_TYPE_REQUIRED", "This field is required")
@@ -205,6 +201,9 @@ func createThread(c *call) reply {
 	if g == nil || thread {
 		return unknown(10003, "Channel")
 	}
+	if g.state(c.id(0)).Type == channelForum {
+		return c.createPost(g, b.Name, &b.Message)
+	}
 	var id ID
 	if len(c.p) > 1 {
 		id = c.id(1)
@@ -212,33 +211,70 @@ func createThread(c *call) reply {
 	return created(g.in(c.srv.changes.threadCreate(g, c.id(0), BotID, b.Name, id)))
 }
 
+// createPost makes a thread in a forum, and its first message, which has the thread's id.
+func (c *call) createPost(g *guild, name string, b *messageBody) reply {
+	if no := b.check(len(c.files)); no != nil {
+		return *no
+	}
+	thread := c.srv.changes.threadCreate(g, c.id(0), BotID, name, 0)
+	id := idOf(thread)
+	return created(splice(g.in(thread), "message", c.post(id, id, b)))
+}
+
 func activeThreads(c *call) reply {
 	return c.inGuild(func(g *guild) reply {
-		out := []raw{}
+		threads := []raw{}
+		members := []raw{}
 		for _, r := range g.visible(&g.threads) {
-			out = append(out, g.in(r))
+			threads = append(threads, g.channelIn(r))
+			if decode(r)["member"] != nil {
+				members = append(members, threadMember(idOf(r), BotID))
+			}
 		}
-		return ok(obj{"threads": joinArray(out), "members": []any{}})
+		return ok(obj{"threads": threads, "members": members, "has_more": false})
 	})
 }
 
-func getThreadMember(c *call) reply {
-	return ok(obj{"id": c.p[0], "user_id": c.p[1], "join_timestamp": "2024-01-02T03:04:05.000000+00:00", "flags": 0})
+func getThreadMember(c *call) reply { return ok(threadMember(c.id(0), c.user(1))) }
+
+// inGuildChannel runs f under the world's lock for the channel of the path, which must be a guild's.
+func (c *call) inGuildChannel(f func(g *guild, channel raw) reply) reply {
+	w := c.srv.world
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	g, r, _ := c.channel()
+	if g == nil {
+		return unknown(10003, "Channel")
+	}
+	return f(g, r)
 }
 
 func createWebhook(c *call) reply {
-	id := c.srv.world.ids.next()
-	return ok(obj{
-		"id": id, "type": 1, "channel_id": c.p[0], "name": c.fields()["name"], "avatar": nil, "application_id": BotID,
-		"token": "hook-" + id.String(), "user": botUser,
+	return c.inGuildChannel(func(g *guild, _ raw) reply {
+		id := c.srv.world.ids.next()
+		return ok(obj{
+			"id": id, "type": 1, "guild_id": g.id, "channel_id": c.p[0], "name": c.fields()["name"], "avatar": nil,
+			"application_id": BotID, "token": "hook-" + id.String(), "user": botUser,
+		})
 	})
 }
 
+// createInvite makes an invite that lasts a day, unless the request says otherwise (resources/channel.mdx, "Create
+// Channel Invite").
 func createInvite(c *call) reply {
-	o := c.fields()
-	o["type"] = 0
-	o["code"] = "sim" + c.srv.world.ids.next().String()
-	o["inviter"] = botUser
-	o["channel"] = obj{"id": c.p[0], "type": 0}
-	return ok(o)
+	return c.inGuildChannel(func(g *guild, channel raw) reply {
+		o := c.fields()
+		setDefaults(o, obj{"max_age": 86400, "max_uses": 0, "temporary": false})
+		maps.Copy(o, obj{
+			"type": 0, "code": "sim" + c.srv.world.ids.next().String(), "inviter": botUser, "uses": 0,
+			"created_at": ts(time.Now()), "expires_at": nil, "guild_id": g.id,
+			"channel": pickFields(decode(channel), "id", "type", "name"),
+			"guild": pickFields(decode(g.base), "id", "name", "splash", "banner", "description", "icon", "features",
+				"verification_level", "vanity_url_code", "nsfw_level", "nsfw", "premium_subscription_count"),
+		})
+		if seconds := intIn(o["max_age"]); seconds > 0 {
+			o["expires_at"] = ts(time.Now().Add(time.Duration(seconds) * time.Second))
+		}
+		return ok(o)
+	})
 }

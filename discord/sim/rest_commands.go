@@ -40,18 +40,20 @@ func (a *apps) scope(name string) *table {
 }
 
 func commandRoutes() []route {
-	var out []route
-	for _, base := range []string{"/applications/{app}", "/applications/{app}/guilds/{guild}"} {
+	const inGuild = "/applications/{app}/guilds/{guild}"
+	out := []route{
+		on("GET", inGuild+"/commands/permissions", "commands.permissions", emptyList),
+		on("GET", inGuild+"/commands/{command}/permissions", "commands.permissions", getPermissions),
+		on("PUT", inGuild+"/commands/{command}/permissions", "commands.permissions", putPermissions),
+	}
+	for _, base := range []string{"/applications/{app}", inGuild} {
 		out = append(out,
 			on("GET", base+"/commands", "commands.list", listCommands),
 			on("POST", base+"/commands", "commands.create", createCommand),
 			on("PUT", base+"/commands", "commands.put", putCommands),
-			on("GET", base+"/commands/permissions", "commands.permissions", emptyList),
 			on("GET", base+"/commands/{command}", "commands.get", getCommand),
 			on("PATCH", base+"/commands/{command}", "commands.edit", editCommand),
 			on("DELETE", base+"/commands/{command}", "commands.delete", dropCommand),
-			on("GET", base+"/commands/{command}/permissions", "commands.permissions", getPermissions),
-			on("PUT", base+"/commands/{command}/permissions", "commands.permissions", putPermissions),
 		)
 	}
 	return out

@@ -10,7 +10,7 @@ func guildRoutes() []route {
 	return []route{
 		on("GET", "/guilds/{guild}", "guilds.get", getGuild),
 		on("PATCH", "/guilds/{guild}", "guilds.edit", editGuild).needs(ManageGuild),
-		on("GET", "/guilds/{guild}/preview", "guilds.get", getGuild),
+		on("GET", "/guilds/{guild}/preview", "guilds.get", previewGuild),
 		on("GET", "/guilds/{guild}/roles", "roles.list", listRoles),
 		on("POST", "/guilds/{guild}/roles", "roles.create", createRole).needs(ManageRoles).checks(mayGrant),
 		on("PATCH", "/guilds/{guild}/roles", "roles.edit", listRoles).needs(ManageRoles),
@@ -29,6 +29,13 @@ func guildRoutes() []route {
 
 func getGuild(c *call) reply {
 	return c.inGuild(func(g *guild) reply { return ok(c.withCounts(g, g.object())) })
+}
+
+func previewGuild(c *call) reply {
+	return c.inGuild(func(g *guild) reply {
+		return ok(g.counted(encode(pickFields(decode(g.object()), "id", "name", "icon", "description", "home_header",
+			"splash", "discovery_splash", "features", "emojis", "stickers"))))
+	})
 }
 
 // withCounts adds a guild's counts to its object r, if the request asks for them.
@@ -130,7 +137,7 @@ func dropEmoji(c *call) reply {
 func getVoiceState(c *call) reply {
 	return c.inGuild(func(g *guild) reply {
 		if r, has := g.voice[c.user(1)]; has {
-			return ok(g.in(r))
+			return ok(g.in(with(r, obj{"self_stream": false})))
 		}
 		return unknown(10065, "Voice State")
 	})

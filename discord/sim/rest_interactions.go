@@ -48,18 +48,29 @@ func (c *call) postFor(x *interaction, b *messageBody) raw {
 
 // describeCause adds the fields that name the interaction to a new message of it.
 func (c *call) describeCause(message obj, x *interaction) {
-	user, _ := c.srv.world.user(x.user)
-	metadata := obj{"id": x.id, "type": x.kind, "user": user, "authorizing_integration_owners": x.owners()}
+	metadata := c.metadataOf(x)
 	message["interaction_metadata"] = metadata
-	if x.kind == interactionCommand && !c.srv.opts.UnnamedMetadata {
-		metadata["name"] = x.name
-	}
 	switch {
 	case x.original != 0: // a follow-up lacks the older field (discord.js#6467)
 		metadata["original_response_message_id"] = x.original
 	case x.kind == interactionCommand: // deprecated, but older libraries find a message's buttons by it
-		message["interaction"] = obj{"id": x.id, "type": x.kind, "name": x.name, "user": user}
+		message["interaction"] = obj{"id": x.id, "type": x.kind, "name": x.name, "user": metadata["user"]}
 	}
+}
+
+// metadataOf returns the interaction_metadata for the messages of an interaction (resources/message.mdx).
+func (c *call) metadataOf(x *interaction) obj {
+	user, _ := c.srv.world.user(x.user)
+	metadata := obj{"id": x.id, "type": x.kind, "user": user, "authorizing_integration_owners": x.owners()}
+	switch {
+	case x.kind == interactionCommand && !c.srv.opts.UnnamedMetadata:
+		metadata["name"] = x.name
+	case x.kind == interactionComponent:
+		metadata["interacted_message_id"] = x.message
+	case x.kind == interactionModal && x.opener != nil:
+		metadata["triggering_interaction_metadata"] = c.metadataOf(x.opener)
+	}
+	return metadata
 }
 
 // recordFor adds an answer to an interaction to the ledger.

@@ -3,7 +3,6 @@ package sim
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
@@ -69,14 +68,19 @@ func createMessage(c *call) reply {
 		}
 	}
 	c.srv.changes.unarchive(g, channel)
-	id := w.ids.next()
+	return ok(c.post(w.ids.next(), channel, &b))
+}
+
+// post creates a message of the bot that has passed all checks. The caller holds the world's lock.
+func (c *call) post(id, channel ID, b *messageBody) raw {
+	w := c.srv.world
 	m := b.mentions(w, channel, channelMentions)
-	r := c.srv.botMessage(id, channel, &b, c.files, m.fields(w, channel))
+	r := c.srv.botMessage(id, channel, b, c.files, m.fields(w, channel))
 	w.history(channel).add(id, r)
 	c.srv.nonces.keep(channel, b.nonce(), id, r)
-	c.record(Posted{ID: id, Channel: channel, Pinged: m.pinged(w, channel)}, &b)
+	c.record(Posted{ID: id, Channel: channel, Pinged: m.pinged(w, channel)}, b)
 	c.srv.echo(channel, "MESSAGE_CREATE", r)
-	return ok(r)
+	return r
 }
 
 // record adds a posted message to the ledger, with what the request and its body tell.
@@ -100,12 +104,12 @@ func (s *Server) echo(channel ID, kind string, r raw) {
 	}
 	switch g := s.world.owner[channel]; {
 	case s.world.dms[channel] != 0:
-		s.hub.deliver(0, kind, r, nil, true)
+		s.hub.deliver(0, kind, splice(r, "channel_type", encode(channelDM)), nil, true)
 	case g != nil && g.sees(channel):
 		if member := g.partialMember(BotID); member != nil {
 			r = splice(r, "member", member)
 		}
-		s.hub.emit(g.id, kind, g.in(r))
+		s.hub.emit(g.id, kind, g.in(splice(r, "channel_type", encode(g.state(channel).Type))))
 	}
 }
 
@@ -124,7 +128,8 @@ func (s *Server) botMessage(id, channel ID, b *messageBody, files []attached, mo
 		"id": id, "type": 0, "channel_id": channel, "content": b.Content, "author": botUser,
 		"timestamp": ts(time.Now()), "edited_timestamp": nil, "tts": b.TTS, "mention_everyone": false,
 		"mentions": []any{}, "mention_roles": []any{}, "attachments": attachments(id, channel, files),
-		"embeds": orList(b.Embeds), "components": orList(b.Components), "pinned": false, "flags": b.Flags,
+		"embeds": completedEmbeds(b.Embeds), "components": completedComponents(b.Components, id), "pinned": false,
+		"flags": b.Flags,
 	}
 	if len(b.Nonce) > 0 {
 		o["nonce"] = b.Nonce
@@ -147,17 +152,11 @@ func (w *world) replyFields(channel, to ID) obj {
 		delete(o, "referenced_message")
 		referenced = encode(o)
 	}
-	return obj{
-		"type": 19, "referenced_message": referenced,
-		"message_reference": obj{"type": 0, "message_id": to, "channel_id": channel},
+	reference := obj{"type": 0, "message_id": to, "channel_id": channel}
+	if g := w.owner[channel]; g != nil {
+		reference["guild_id"] = g.id
 	}
-}
-
-func orList(l []json.RawMessage) []json.RawMessage {
-	if l == nil {
-		return []json.RawMessage{}
-	}
-	return l
+	return obj{"type": 19, "referenced_message": referenced, "message_reference": reference}
 }
 
 func attachments(id, channel ID, files []attached) []obj {
@@ -318,6 +317,10 @@ func startTyping(c *call) reply {
 	if w.owner[c.id(0)] == nil && w.dms[c.id(0)] == 0 {
 		return unknown(10003, "Channel")
 	}
-	c.srv.emitIn(c.id(0), "TYPING_START", obj{"channel_id": c.id(0), "user_id": BotID, "timestamp": time.Now().Unix()})
+	event := obj{"channel_id": c.id(0), "user_id": BotID, "timestamp": time.Now().Unix()}
+	if g := w.owner[c.id(0)]; g != nil {
+		event["member"], _ = g.members.get(BotID)
+	}
+	c.srv.emitIn(c.id(0), "TYPING_START", event)
 	return noContent()
 }

@@ -20,10 +20,9 @@ var roots = map[string]bool{
 
 // lists are the last segments whose GET is a list.
 var lists = map[string]bool{
-	"invites": true, "integrations": true, "webhooks": true, "scheduled-events": true,
-	"stickers": true, "templates": true,
+	"invites": true, "integrations": true, "webhooks": true, "templates": true,
 	"bans": true, "rules": true, "entitlements": true, "skus": true, "subscriptions": true, "connections": true,
-	"metadata": true, "users": true, "soundboard-sounds": true, "pins": true, "regions": true,
+	"metadata": true, "users": true, "pins": true, "regions": true,
 }
 
 // plausible answers a route of the API that the world has no model of.

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strconv"
 	"time"
 )
 
@@ -129,5 +130,7 @@ func getApplication(c *call) reply {
 		"type": nil, "hook": true,
 		"bot": botUser, "approximate_guild_count": c.srv.guildsOf(0, 1), "approximate_user_install_count": 0,
 		"redirect_uris": []any{}, "interactions_endpoint_url": nil, "event_webhooks_status": 1,
+		"flags_new": strconv.Itoa(c.srv.applicationFlags()), "role_connections_verification_url": nil,
+		"approximate_user_authorization_count": 0, "explicit_content_filter": 0, "eligible_oauth2_scopes": []any{},
 	})
 }

@@ -148,7 +148,8 @@ func (s *Server) userMessage(id ID, a actor, m *Say) (r raw) {
 	w := s.world
 	if a.guild == nil {
 		user, _ := w.user(a.user)
-		r = s.botMessage(id, a.channel, &messageBody{Content: m.Content}, nil, obj{"author": user, "channel_type": 1})
+		more := obj{"author": user, "channel_type": channelDM}
+		r = s.botMessage(id, a.channel, &messageBody{Content: m.Content}, nil, more)
 	} else {
 		content := encode(m.Content)
 		t := newTemplate(a.guild, a.channel, a.user, s.opts.PadMessages)

@@ -212,6 +212,6 @@ func (s *Server) guildsLocked(id, n int64) int {
 // selfUser is the bot's user as it sees itself.
 func (s *Server) selfUser() raw {
 	return with(botUser, obj{
-		"verified": true, "mfa_enabled": true, "email": nil, "flags": 0, "bio": "", "locale": "en-US",
+		"verified": true, "mfa_enabled": true, "email": nil, "bio": "", "locale": "en-US", "premium_type": 0,
 	})
 }

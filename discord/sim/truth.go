@@ -19,6 +19,11 @@ type Truth struct {
 	Threads     map[ID]json.RawMessage `json:"threads"`
 	Roles       map[ID]json.RawMessage `json:"roles"`
 	Emojis      map[ID]json.RawMessage `json:"emojis"`
+	Stickers    map[ID]json.RawMessage `json:"stickers"`
+	Sounds      map[ID]json.RawMessage `json:"soundboard_sounds"`
+	// ScheduledEvents has those that aren't over.
+	ScheduledEvents map[ID]json.RawMessage `json:"guild_scheduled_events"`
+	StageInstances  map[ID]json.RawMessage `json:"stage_instances"`
 	// Members, VoiceStates and Presences are by user.
 	Members     map[ID]json.RawMessage `json:"members"`
 	VoiceStates map[ID]json.RawMessage `json:"voice_states"`
@@ -44,6 +49,8 @@ func (s *Server) Truth(id ID) (Truth, bool) {
 		Channels: maps.Clone(g.channels.rows), Threads: maps.Clone(g.threads.rows), Roles: maps.Clone(g.roles.rows),
 		Emojis: maps.Clone(g.emojis.rows), Members: members, VoiceStates: maps.Clone(g.voice),
 		Presences: maps.Clone(g.presences), Bans: slices.Clone(g.bans.keys),
+		Stickers: maps.Clone(g.stickers.rows), Sounds: maps.Clone(g.sounds.rows),
+		ScheduledEvents: maps.Clone(g.events.rows), StageInstances: maps.Clone(g.stages.rows),
 	}, true
 }
 

@@ -13,6 +13,7 @@ import (
 type shadow struct {
 	guild                                                     m
 	channels, threads, roles, emojis, members, voice, present map[string]m
+	stickers, sounds, events, stages                          map[string]m
 }
 
 func index(list any, key func(m) string) map[string]m {
@@ -20,19 +21,23 @@ func index(list any, key func(m) string) map[string]m {
 	items, _ := list.([]any)
 	for _, x := range items {
 		o := x.(m)
+		delete(o, "guild_id")
 		out[key(o)] = o
 	}
 	return out
 }
 
-func byID(o m) string   { return o["id"].(string) }
-func byUser(o m) string { return o["user"].(m)["id"].(string) }
+func byID(o m) string    { return o["id"].(string) }
+func bySound(o m) string { return o["sound_id"].(string) }
+func byUser(o m) string  { return o["user"].(m)["id"].(string) }
 
 func newShadow(d m) *shadow {
 	s := &shadow{
 		channels: index(d["channels"], byID), threads: index(d["threads"], byID), roles: index(d["roles"], byID),
 		emojis: index(d["emojis"], byID), members: index(d["members"], byUser), present: index(d["presences"], byUser),
-		voice: index(d["voice_states"], func(o m) string { return o["user_id"].(string) }),
+		voice:    index(d["voice_states"], func(o m) string { return o["user_id"].(string) }),
+		stickers: index(d["stickers"], byID), sounds: index(d["soundboard_sounds"], bySound),
+		events: index(d["guild_scheduled_events"], byID), stages: index(d["stage_instances"], byID),
 	}
 	s.base(d)
 	return s
@@ -44,7 +49,7 @@ func (s *shadow) base(d m) {
 	for _, k := range []string{
 		"channels", "threads", "roles", "emojis", "members", "voice_states", "presences", "stickers", "stage_instances",
 		"guild_scheduled_events", "soundboard_sounds", "embedded_activities", "application_command_counts", "joined_at",
-		"large", "unavailable", "member_count",
+		"large", "unavailable", "member_count", "activity_instances", "lazy", "premium_features", "moderator_reporting",
 	} {
 		delete(s.guild, k)
 	}
@@ -62,6 +67,9 @@ func (s *shadow) apply(kind string, d m) {
 		maps.DeleteFunc(s.threads, func(_ string, t m) bool { return t["parent_id"] == d["id"] })
 	case "THREAD_CREATE", "THREAD_UPDATE":
 		delete(d, "newly_created")
+		if member, joined := s.threads[byID(d)]["member"]; joined {
+			d["member"] = member
+		}
 		s.threads[byID(d)] = d
 	case "THREAD_DELETE":
 		delete(s.threads, byID(d))
@@ -76,6 +84,19 @@ func (s *shadow) apply(kind string, d m) {
 		delete(s.present, byUser(d))
 	case "GUILD_EMOJIS_UPDATE":
 		s.emojis = index(d["emojis"], byID)
+	case "GUILD_STICKERS_UPDATE":
+		s.stickers = index(d["stickers"], byID)
+	case "GUILD_SOUNDBOARD_SOUND_CREATE", "GUILD_SOUNDBOARD_SOUND_UPDATE":
+		s.sounds[bySound(d)] = d
+	case "GUILD_SOUNDBOARD_SOUND_DELETE":
+		delete(s.sounds, bySound(d))
+	case "GUILD_SCHEDULED_EVENT_CREATE", "GUILD_SCHEDULED_EVENT_UPDATE":
+		s.events[byID(d)] = d
+		if isOver := d["status"].(float64) > 2; isOver {
+			delete(s.events, byID(d))
+		}
+	case "STAGE_INSTANCE_DELETE":
+		delete(s.stages, byID(d))
 	case "PRESENCE_UPDATE":
 		s.present[byUser(d)] = d
 		if d["status"] == "offline" {
@@ -111,6 +132,27 @@ func sameObject(t *testing.T, what string, got m, truth json.RawMessage) {
 	}
 }
 
+// changeFeatures has the bot make the changes that Mutate doesn't make.
+func changeFeatures(t *testing.T, srv *server, guild sim.ID) {
+	t.Helper()
+	before, _ := srv.Truth(guild)
+	change := func(method, path string, body m) {
+		want(t, method+" "+path, call(t, srv, method, "/guilds/"+guild.String()+path, body).status/100, 2)
+	}
+	for id := range before.Stickers {
+		change("PATCH", "/stickers/"+id.String(), m{"name": "renamed"})
+	}
+	for id := range before.Sounds {
+		change("DELETE", "/soundboard-sounds/"+id.String(), nil)
+	}
+	for id := range before.ScheduledEvents {
+		change("PATCH", "/scheduled-events/"+id.String(), m{"status": 4})
+	}
+	for _, list := range []string{"/stickers", "/soundboard-sounds", "/scheduled-events"} {
+		change("POST", list, m{"name": "new"})
+	}
+}
+
 // TestTruthIsWhatEventsTell makes random changes of every kind: a client that
 // knows only GUILD_CREATE and the events must end with the true state.
 func TestTruthIsWhatEventsTell(t *testing.T) {
@@ -134,6 +176,7 @@ func TestTruthIsWhatEventsTell(t *testing.T) {
 		}
 		step(c.event("GUILD_CREATE"))
 		step(c.event("GUILD_CREATE"))
+		changeFeatures(t, srv, srv.GuildIDs()[0])
 		for range 20 {
 			srv.must(srv.Mutate("mixed", 50))
 			for last := srv.LiveSessions()[0].Seq; c.seq < last; {
@@ -148,6 +191,10 @@ func TestTruthIsWhatEventsTell(t *testing.T) {
 			same(t, "thread", s.threads, tr.Threads)
 			same(t, "role", s.roles, tr.Roles)
 			same(t, "emoji", s.emojis, tr.Emojis)
+			same(t, "sticker", s.stickers, tr.Stickers)
+			same(t, "sound", s.sounds, tr.Sounds)
+			same(t, "scheduled event", s.events, tr.ScheduledEvents)
+			same(t, "stage instance", s.stages, tr.StageInstances)
 			same(t, "member", s.members, tr.Members)
 			same(t, "voice state", s.voice, tr.VoiceStates)
 			same(t, "presence", s.present, tr.Presences)

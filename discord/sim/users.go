@@ -1,6 +1,9 @@
 package sim
 
-import "fmt"
+import (
+	"bytes"
+	"fmt"
+)
 
 // users derives each user from a number, so that none has to be stored.
 type users interface {
@@ -10,6 +13,10 @@ type users interface {
 	// render is a user object (resources/user.mdx).
 	render(id ID, number int64) raw
 }
+
+// noDecorations has the fields of a user who has bought nothing and shows no guild's tag.
+const noDecorations = `"avatar_decoration_data":null,"collectibles":null,"display_name_styles":null,` +
+	`"primary_guild":null,"clan":null`
 
 // plainUsers have ids that lie close together, and their numbers as names.
 type plainUsers struct{}
@@ -23,18 +30,23 @@ func (plainUsers) render(id ID, number int64) raw {
 		return botUser
 	}
 	return fmt.Appendf(nil, `{"id":"%d","username":"user%d","global_name":"User %d","avatar":"%016x%016x",`+
-		`"discriminator":"0","public_flags":%d,"avatar_decoration_data":null,"primary_guild":null,"clan":null}`,
+		`"discriminator":"0","public_flags":%d,`+noDecorations+`}`,
 		id, number, number, uint64(number)*0x9e3779b97f4a7c15, uint64(number)*0xbf58476d1ce4e5b9, (number%3)*64)
 }
 
 // botUser is the bot's user object as others see it. The bot is the only bot.
 var botUser = raw(`{"id":"` + BotID.String() + `","username":"simbot","global_name":null,"avatar":null,` +
-	`"discriminator":"0001","public_flags":0,"avatar_decoration_data":null,"primary_guild":null,"clan":null,` +
-	`"bot":true}`)
+	`"discriminator":"0001","public_flags":0,` + noDecorations + `,"bot":true}`)
 
 // applicationOwner is the user object of OwnerID.
 var applicationOwner = raw(`{"id":"` + OwnerID.String() + `","username":"owner","global_name":"Owner","avatar":null,` +
-	`"discriminator":"0","public_flags":0}`)
+	`"discriminator":"0","public_flags":0,` + noDecorations + `}`)
+
+// withUserFlags gives each user in a response the field "flags", which the gateway's users lack. Only users have
+// public_flags, and the pattern can't match inside a string, whose quotes are escaped.
+func withUserFlags(response []byte) []byte {
+	return bytes.ReplaceAll(response, []byte(`,"public_flags":`), []byte(`,"flags":0,"public_flags":`))
+}
 
 // variedUsers have ids from ten years, and names and hashes that don't repeat.
 type variedUsers struct{}

@@ -62,7 +62,6 @@ func variedRole(d dice, id ID, position int) raw {
 
 // addVariedChannels makes 5 to 50 channels: categories of eight, each with five for text and two for voice.
 func (w *world) addVariedChannels(d dice, g *guild) {
-	const channelCategory = 4
 	var category ID
 	for position := range d.between(5, 50) {
 		id := w.variedID()

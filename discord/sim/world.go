@@ -31,8 +31,7 @@ type world struct {
 	left      map[ID]bool // the channels of guilds that the bot was removed from, and the foreign ones
 }
 
-// guild is one guild. Its rows never hold guild_id: GUILD_CREATE leaves it out
-// and other events add it.
+// guild is one guild. Its rows never hold guild_id: it is added where Discord sends it.
 type guild struct {
 	id          ID
 	index       int
@@ -42,6 +41,10 @@ type guild struct {
 	roles       table
 	emojis      table
 	threads     table
+	stickers    table
+	sounds      table
+	events      table // the scheduled events that aren't over
+	stages      table // the stage instances
 	members     memberSet
 	voice       map[ID]raw // by user
 	presences   map[ID]raw // by user
@@ -52,6 +55,7 @@ type guild struct {
 
 	owner               ID
 	botRole, moderators ID
+	boosters            ID
 	lenient             bool                  // see Options.AllRights
 	handedOver          bool                  // see Server.GuildOwner
 	bot                 *rights               // cached by rightsOf, dropped by review
@@ -94,8 +98,9 @@ func (w *world) addGuild(o *Options, members int) *guild {
 	g := &guild{
 		id: guildID(i), index: i, joined: "2021-03-04T05:06:07.000000+00:00",
 		channels: newTable(o.Channels), roles: newTable(o.Roles), emojis: newTable(o.Emojis),
-		threads: newTable(o.Threads),
-		voice:   map[ID]raw{}, presences: map[ID]raw{}, requested: map[string]time.Time{}, bans: newTable(0),
+		threads: newTable(o.Threads), stickers: newTable(0), sounds: newTable(0), events: newTable(0),
+		stages: newTable(0),
+		voice:  map[ID]raw{}, presences: map[ID]raw{}, requested: map[string]time.Time{}, bans: newTable(0),
 		members: memberSet{first: w.users, n: members, gone: map[int]bool{}, changed: map[ID]raw{}},
 		lenient: o.AllRights, states: map[ID]*channelState{}, spoke: map[speaker]time.Time{},
 	}
@@ -110,18 +115,25 @@ func (w *world) addGuild(o *Options, members int) *guild {
 		w.populate(o, g)
 	}
 	g.addStaff(o.BotPermissions)
+	if !o.Varied && !o.Bare {
+		w.addOneOfEach(g)
+	}
 	w.guilds = append(w.guilds, g)
 	w.byID[g.id] = g
 	return g
 }
 
+// idsAfter returns a function that counts out the ids for the objects of a new guild.
+func idsAfter(last ID) func() ID {
+	return func() ID {
+		last += 1 << 8
+		return last
+	}
+}
+
 // populate gives a new guild what the options say that each has.
 func (w *world) populate(o *Options, g *guild) {
-	next := g.id
-	id := func() ID {
-		next += 1 << 8
-		return next
-	}
+	id := idsAfter(g.id)
 	g.base = baseGuild(g)
 	g.roles.put(g.id, roleObject(g.id, "@everyone", 0))
 	for r := 1; r < o.Roles; r++ {
@@ -145,7 +157,8 @@ func (w *world) populate(o *Options, g *guild) {
 	for t := range max(0, o.Threads) {
 		if len(g.text) > 0 {
 			th := id()
-			w.addThread(g, th, threadObject(th, g.text[t%len(g.text)], g.members.id(0), fmt.Sprintf("thread %d", t)))
+			r := threadObject(th, g.text[t%len(g.text)], BotID, fmt.Sprintf("thread %d", t))
+			w.addThread(g, th, splice(r, "member", ownMembership))
 		}
 	}
 	for p := 0; p < min(o.Presences, g.members.n-1); p++ {
@@ -173,10 +186,10 @@ func (g *guild) addModerators() {
 	g.roles.put(g.moderators, with(r, obj{"permissions": moderatorPermissions}))
 }
 
-// ordinaryRoles lists the roles without the bot's and the moderators'.
+// ordinaryRoles lists the roles without the bot's, the moderators' and the boosters'.
 func (g *guild) ordinaryRoles() []ID {
 	return slices.DeleteFunc(slices.Clone(g.roles.keys), func(id ID) bool {
-		return id == g.botRole || id == g.moderators
+		return id == g.botRole || id == g.moderators || id == g.boosters
 	})
 }
 

@@ -76,7 +76,7 @@ func (s size) world() sim.Options {
 	return sim.Options{
 		Guilds: s.guilds, Members: s.members, Channels: s.channels, VoiceChannels: -1, Presences: 1, Shards: s.shards,
 		MaxConcurrency:    s.shards,
-		MaxGuildsPerShard: s.guilds, KeepSent: 1, GlobalLimit: -1,
+		MaxGuildsPerShard: s.guilds, KeepSent: 1, GlobalLimit: -1, Bare: true,
 	}
 }
 

@@ -22,7 +22,7 @@ func TestLarge(t *testing.T) {
 	smallURL := newCluster(t, sim.Options{Shards: 1}).alone()
 	c := newCluster(t, sim.Options{
 		Shards: shards, MaxConcurrency: shards, Guilds: 100_000, Members: 1, Channels: 1, VoiceChannels: 1, Roles: 1,
-		NoRouteLimits: true, GlobalLimit: -1,
+		Bare: true, NoRouteLimits: true, GlobalLimit: -1,
 	})
 	url := c.alone()
 	b.timeFirstView(url, shards) // it warms the browser up
