@@ -15,7 +15,7 @@ import (
 // client is the identity under which a request is sent.
 type client struct {
 	clients.Client
-	// vouched means that the request had no key, and is accepted because of its address. It doesn't get the bot's token.
+	// vouched means that the request had no key, and is accepted because of its address. It gets no bot token.
 	vouched bool
 }
 

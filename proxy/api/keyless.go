@@ -12,8 +12,8 @@ import (
 	"github.com/botnode/botnode/trust"
 )
 
-// Libraries send no key where Discord asks for no bot token. This file decides which such requests are accepted. None
-// of them is sent on with the bot's token.
+// Libraries send no key where Discord asks for no bot token. This file decides which such requests are accepted. They
+// are sent on as they have come, without the bot's token.
 
 // publicRoutes are the routes without a token in their path that libraries call without any Authorization. They are
 // those that need none by discord-api-spec, and the voice regions, which disgo takes for one.

@@ -15,8 +15,8 @@ type Workers interface {
 	NoteShardsTold(client clients.Client, shards int)
 	// NoteRefusal records that a request of a worker's copy was refused before Send.
 	NoteRefusal(r controller.Request, refusal controller.Refusal)
-	// FindAnswerer and ProgramAt find the sender of a request without a key: by an interaction's token, and by where the
-	// request comes from.
+	// FindAnswerer and ProgramAt find the sender of a request without a key: by an interaction's token, and by where
+	// the request comes from.
 	FindAnswerer(r *http.Request, token string) (controller.Answerer, bool)
 	ProgramAt(r *http.Request) (clients.Client, bool)
 }

@@ -53,6 +53,13 @@ func proxyGuards() []guard {
 			test: "TestIdempotencyKey",
 		},
 		{
+			name: "proxy/keyless", protects: "A request that is accepted for its address doesn't get the bot's token.",
+			file: "proxy/api/handler.go",
+			cut:  "ctx = rest.WithoutBotToken(ctx)",
+			with: "",
+			pkg:  "proxy", test: "TestRequestsThatNeedNoBotToken",
+		},
+		{
 			name: "proxy/new-key", protects: "A client key that was made a moment ago is taken by a node that hasn't heard of it.",
 			file: "proxy/clients/syncer.go",
 			cut:  "if err := k.syncer.await(ctx); err != nil {\n\t\treturn false, err\n\t}",

@@ -14,7 +14,7 @@ import (
 
 // Refusal is an error response that the node has made, and not Discord.
 type Refusal struct {
-	// Status is 0 if the node hasn't refused the request. Code is the one of Discord's error codes that the response has.
+	// Status is 0 if the node hasn't refused the request. Code is Discord's error code in the response.
 	Status, Code int
 	// Cause is a fixed text, which quotes nothing of the request.
 	Cause string

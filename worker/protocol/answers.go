@@ -179,5 +179,5 @@ func (h *Host) EndAnswer(in *Interaction, a Answer, taken bool) {
 // the program's deferral, if there was one.
 func (in *Interaction) NoteWebhookWrite() { in.hasWebhookWrite = true }
 
-// NoteRefusedAnswer records that the node itself has refused an answer. The program then isn't reported for giving none.
+// NoteRefusedAnswer records that the node itself has refused an answer. The program isn't blamed for that.
 func (in *Interaction) NoteRefusedAnswer() { in.hasRefusedAnswer = true }
