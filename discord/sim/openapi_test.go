@@ -94,7 +94,8 @@ func (api *openAPI) check(t *testing.T, r response) error {
 	t.Helper()
 	if r.status >= 400 {
 		body := parse(t, r.raw).(m)
-		delete(body, "errors") // the file has numbers as their codes, where reference.mdx shows the names that Discord sends
+		// The file gives the errors of fields numbers as their codes, but Discord sends names (reference.mdx).
+		delete(body, "errors")
 		return api.validate("/components/schemas/ErrorResponse", body)
 	}
 	method, own, _ := strings.Cut(r.route, " ")

@@ -44,8 +44,8 @@ type Options struct {
 	// It is for measurements that name their guilds' size.
 	Bare bool
 	// Varied makes guilds differ as real ones do, for measurements. Each has 5 to 50 channels, 3 to 38 roles, up to
-	// 40 emojis and nothing else, whatever the fields above say. Members is the mean of a log-normal distribution, and a
-	// tenth of them are online. Ids come from ten years, and names and hashes don't repeat.
+	// 40 emojis and nothing else, whatever the fields above say. Members is the mean of a log-normal distribution, and
+	// a tenth of them are online. Ids come from ten years, and names and hashes don't repeat.
 	Varied bool
 	// Seed makes the world and its random changes repeatable; default 1.
 	Seed int64

@@ -10,16 +10,18 @@ import (
 func channelRoutes() []route {
 	return []route{
 		on("GET", "/channels/{channel}", "channels.get", getChannel),
-		on("PATCH", "/channels/{channel}", "channels.edit", editChannel).checks(mayEditChannel),
-		on("DELETE", "/channels/{channel}", "channels.delete", dropChannel).checks(mayDeleteChannel),
+		on("PATCH", "/channels/{channel}", "channels.edit", inGuildChannel(editChannel)).checks(mayEditChannel),
+		on("DELETE", "/channels/{channel}", "channels.delete", inGuildChannel(dropChannel)).checks(mayDeleteChannel),
 		on("PUT", "/channels/{channel}/permissions/{overwrite}", "channels.permissions", putOverwrite).
 			needs(ManageRoles).checks(mayPutOverwrite),
 		on("DELETE", "/channels/{channel}/permissions/{overwrite}", "channels.permissions", dropOverwrite).
 			needs(ManageRoles),
 		on("GET", "/channels/{channel}/invites", "channels.invites", emptyList).needs(ManageChannels),
-		on("POST", "/channels/{channel}/invites", "channels.invites", createInvite).needs(CreateInvite),
+		on("POST", "/channels/{channel}/invites", "channels.invites", inGuildChannel(createInvite)).
+			needs(CreateInvite),
 		on("GET", "/channels/{channel}/webhooks", "channels.webhooks", emptyList).needs(ManageWebhooks),
-		on("POST", "/channels/{channel}/webhooks", "channels.webhooks", createWebhook).needs(ManageWebhooks),
+		on("POST", "/channels/{channel}/webhooks", "channels.webhooks", inGuildChannel(createWebhook)).
+			needs(ManageWebhooks),
 		on("GET", "/guilds/{guild}/channels", "guilds.channels", listChannels),
 		on("POST", "/guilds/{guild}/channels", "guilds.channels", createChannel).
 			needs(ManageChannels).checks(mayCreateChannel),
@@ -76,19 +78,26 @@ func getChannel(c *call) reply {
 	return ok(g.channelIn(r))
 }
 
-func editChannel(c *call) reply {
-	w := c.srv.world
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	g, before, thread := c.channel()
-	if g == nil {
-		return unknown(10003, "Channel")
+// inGuildChannel returns a handler that runs f under the world's lock, if the channel of the path is a guild's.
+func inGuildChannel(f func(c *call, g *guild, channel raw) reply) func(*call) reply {
+	return func(c *call) reply {
+		w := c.srv.world
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		g, r, _ := c.channel()
+		if g == nil {
+			return unknown(10003, "Channel")
+		}
+		return f(c, g, r)
 	}
+}
+
+func editChannel(c *call, g *guild, before raw) reply {
 	f := c.fields()
 	if refusal := c.srv.rest.limits.takeFields(c.id(0), decode(before), f); refusal != nil {
 		return *refusal
 	}
-	if !thread {
+	if g.state(c.id(0)).Thread == nil {
 		return ok(g.in(c.srv.changes.channelUpdate(g, c.id(0), pickFields(f,
 			"name", "type", "position", "topic", "nsfw",
 			"rate_limit_per_user", "bitrate", "user_limit", "permission_overwrites", "parent_id",
@@ -99,15 +108,8 @@ func editChannel(c *call) reply {
 	return ok(g.channelIn(c.srv.changes.threadUpdate(g, c.id(0), fields)))
 }
 
-func dropChannel(c *call) reply {
-	w := c.srv.world
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	g, _, thread := c.channel()
-	switch {
-	case g == nil:
-		return unknown(10003, "Channel")
-	case thread:
+func dropChannel(c *call, g *guild, _ raw) reply {
+	if g.state(c.id(0)).Thread != nil {
 		return ok(g.channelIn(c.srv.changes.threadDelete(g, c.id(0), true)))
 	}
 	return ok(g.in(c.srv.changes.channelDelete(g, c.id(0))))
@@ -237,44 +239,28 @@ func activeThreads(c *call) reply {
 
 func getThreadMember(c *call) reply { return ok(threadMember(c.id(0), c.user(1))) }
 
-// inGuildChannel runs f under the world's lock for the channel of the path, which must be a guild's.
-func (c *call) inGuildChannel(f func(g *guild, channel raw) reply) reply {
-	w := c.srv.world
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	g, r, _ := c.channel()
-	if g == nil {
-		return unknown(10003, "Channel")
-	}
-	return f(g, r)
-}
-
-func createWebhook(c *call) reply {
-	return c.inGuildChannel(func(g *guild, _ raw) reply {
-		id := c.srv.world.ids.next()
-		return ok(obj{
-			"id": id, "type": 1, "guild_id": g.id, "channel_id": c.p[0], "name": c.fields()["name"], "avatar": nil,
-			"application_id": BotID, "token": "hook-" + id.String(), "user": botUser,
-		})
+func createWebhook(c *call, g *guild, _ raw) reply {
+	id := c.srv.world.ids.next()
+	return ok(obj{
+		"id": id, "type": 1, "guild_id": g.id, "channel_id": c.p[0], "name": c.fields()["name"], "avatar": nil,
+		"application_id": BotID, "token": "hook-" + id.String(), "user": botUser,
 	})
 }
 
 // createInvite makes an invite that lasts a day, unless the request says otherwise (resources/channel.mdx, "Create
 // Channel Invite").
-func createInvite(c *call) reply {
-	return c.inGuildChannel(func(g *guild, channel raw) reply {
-		o := c.fields()
-		setDefaults(o, obj{"max_age": 86400, "max_uses": 0, "temporary": false})
-		maps.Copy(o, obj{
-			"type": 0, "code": "sim" + c.srv.world.ids.next().String(), "inviter": botUser, "uses": 0,
-			"created_at": ts(time.Now()), "expires_at": nil, "guild_id": g.id,
-			"channel": pickFields(decode(channel), "id", "type", "name"),
-			"guild": pickFields(decode(g.base), "id", "name", "splash", "banner", "description", "icon", "features",
-				"verification_level", "vanity_url_code", "nsfw_level", "nsfw", "premium_subscription_count"),
-		})
-		if seconds := intIn(o["max_age"]); seconds > 0 {
-			o["expires_at"] = ts(time.Now().Add(time.Duration(seconds) * time.Second))
-		}
-		return ok(o)
+func createInvite(c *call, g *guild, channel raw) reply {
+	o := c.fields()
+	setDefaults(o, obj{"max_age": 86400, "max_uses": 0, "temporary": false})
+	maps.Copy(o, obj{
+		"type": 0, "code": "sim" + c.srv.world.ids.next().String(), "inviter": botUser, "uses": 0,
+		"created_at": ts(time.Now()), "expires_at": nil, "guild_id": g.id,
+		"channel": pickFields(decode(channel), "id", "type", "name"),
+		"guild": pickFields(decode(g.base), "id", "name", "splash", "banner", "description", "icon", "features",
+			"verification_level", "vanity_url_code", "nsfw_level", "nsfw", "premium_subscription_count"),
 	})
+	if seconds := intIn(o["max_age"]); seconds > 0 {
+		o["expires_at"] = ts(time.Now().Add(time.Duration(seconds) * time.Second))
+	}
+	return ok(o)
 }
