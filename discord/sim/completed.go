@@ -82,6 +82,7 @@ func completedComponents(list []json.RawMessage, message ID) []obj {
 		}
 		setDefaults(c, componentDefaults[intIn(c["type"])])
 		completeMedia(c, message)
+		nameEmojis(append(objectsIn(c["options"]), c))
 		for _, item := range objectsIn(c["items"]) {
 			setDefaults(item, mediaDefaults)
 			completeMedia(item, message)
@@ -97,6 +98,15 @@ func withInner(components []obj) (all []obj) {
 		all = append(all, withInner(slices.Concat(objectsIn(c["components"]), objectsIn(c["accessory"])))...)
 	}
 	return all
+}
+
+// nameEmojis makes up a name for each emoji that buttons or options give only by its id. Discord looks the name up.
+func nameEmojis(owners []obj) {
+	for _, o := range owners {
+		for _, emoji := range objectsIn(o["emoji"]) {
+			setDefaults(emoji, obj{"name": "emoji"})
+		}
+	}
 }
 
 func completeMedia(o obj, message ID) {

@@ -140,8 +140,9 @@ func (x *tour) say(s sim.Say) sim.ID {
 var richMessages = []string{
 	`{"embeds":[{"title":"t","fields":[{"name":"n","value":"v"}],"image":{"url":"https://example.com/a.png"}}]}`,
 	`{"poll":{"question":{"text":"q"},"answers":[{"poll_media":{"text":"a"}}]}}`,
-	`{"components":[{"type":1,"components":[{"type":2,"style":1,"custom_id":"button","label":"b"}]},
-		{"type":1,"components":[{"type":3,"custom_id":"menu","options":[{"label":"l","value":"v"}]}]},
+	`{"components":[{"type":1,"components":[{"type":2,"style":1,"custom_id":"button","emoji":{"id":"1"}}]},
+		{"type":1,"components":[{"type":3,"custom_id":"menu",
+			"options":[{"label":"l","value":"v","emoji":{"id":"1"}}]}]},
 		{"type":1,"components":[{"type":5,"custom_id":"users"}]}]}`,
 	`{"flags":32768,"components":[{"type":17,"components":[{"type":14},
 		{"type":9,"components":[{"type":10,"content":"c"}],
