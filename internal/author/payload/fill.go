@@ -64,7 +64,7 @@ func fillMessage(m *dgo.Message) {
 	}
 }
 
-// fillResolved gives the members and roles that a user has chosen in an interaction their guild.
+// fillResolved gives the members and roles that a user has chosen their guild, and the members their users.
 func fillResolved(i dgo.Interaction) {
 	var data any
 	switch x := i.(type) {
@@ -78,33 +78,37 @@ func fillResolved(i dgo.Interaction) {
 	if data == nil || i.GuildID() == nil {
 		return
 	}
-	members, roles := resolvedOf(data)
-	for id, m := range members {
+	resolved := resolvedOf(data)
+	for id, m := range resolved.Members {
 		m.GuildID = *i.GuildID()
-		members[id] = m
+		if user, ok := resolved.Users[id]; ok { // disgo does that only for commands and modals
+			m.User = user
+		}
+		resolved.Members[id] = m
 	}
-	for id, r := range roles {
+	for id, r := range resolved.Roles {
 		r.GuildID = *i.GuildID()
-		roles[id] = r
+		resolved.Roles[id] = r
 	}
 }
 
-func resolvedOf(data any) (map[snowflake.ID]dgo.ResolvedMember, map[snowflake.ID]dgo.Role) {
+// resolvedOf returns the maps of an interaction's data, not copies of them.
+func resolvedOf(data any) dgo.ResolvedData {
 	switch d := data.(type) {
 	case dgo.SlashCommandInteractionData:
-		return d.Resolved.Members, d.Resolved.Roles
+		return d.Resolved
 	case dgo.UserCommandInteractionData:
-		return d.Resolved.Members, nil
+		return dgo.ResolvedData{Users: d.Resolved.Users, Members: d.Resolved.Members}
 	case dgo.UserSelectMenuInteractionData:
-		return d.Resolved.Members, nil
+		return dgo.ResolvedData{Users: d.Resolved.Users, Members: d.Resolved.Members}
 	case dgo.RoleSelectMenuInteractionData:
-		return nil, d.Resolved.Roles
+		return dgo.ResolvedData{Roles: d.Resolved.Roles}
 	case dgo.MentionableSelectMenuInteractionData:
-		return d.Resolved.Members, d.Resolved.Roles
+		return dgo.ResolvedData{Users: d.Resolved.Users, Members: d.Resolved.Members, Roles: d.Resolved.Roles}
 	case dgo.ModalSubmitInteractionData:
-		return d.Resolved.Members, d.Resolved.Roles
+		return d.Resolved
 	}
-	return nil, nil
+	return dgo.ResolvedData{}
 }
 
 func fillGuild(g *dgo.GatewayGuild) {
@@ -141,7 +145,7 @@ func setGuild(object any, guild snowflake.ID) {
 		*o = dgo.ApplyGuildIDToChannel(*o, guild)
 	case dgo.GuildChannel: // a pointer to one kind of channel, whose guild only that function can set
 		channel := reflect.ValueOf(o).Elem()
-		if value, ok := channel.Interface().(dgo.GuildChannel); ok {
+		if value, ok := reflect.TypeAssert[dgo.GuildChannel](channel); ok {
 			channel.Set(reflect.ValueOf(dgo.ApplyGuildIDToChannel(value, guild)))
 		}
 	case *dgo.Role:

@@ -71,3 +71,20 @@ func TestOldChannelOfOneKindHasItsGuild(t *testing.T) {
 		t.Errorf("the JSON is %s: %v", raw, err)
 	}
 }
+
+func TestMembersOfAMenuHaveTheirUsers(t *testing.T) {
+	t.Parallel()
+	chosen := func(componentType string) dgo.ComponentInteraction {
+		d := `{"type":3,"guild_id":"7","data":{"component_type":` + componentType +
+			`,"resolved":{"members":{"8":{"nick":"n"}},"users":{"8":{"id":"8","username":"ann"}}}}}`
+		return decoded[gateway.EventInteractionCreate](t, "INTERACTION_CREATE", d).Interaction.(dgo.ComponentInteraction)
+	}
+	for menu, member := range map[string]dgo.ResolvedMember{
+		"users":        chosen("5").UserSelectMenuInteractionData().Resolved.Members[8],
+		"mentionables": chosen("7").MentionableSelectMenuInteractionData().Resolved.Members[8],
+	} {
+		if member.User.Username != "ann" || member.GuildID != 7 {
+			t.Errorf("in a menu of %s, the member is %q of guild %d", menu, member.User.Username, member.GuildID)
+		}
+	}
+}
