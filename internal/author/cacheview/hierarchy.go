@@ -133,5 +133,3 @@ func missing(c *cache.Cache, kind cache.Kind, what string, id discord.Snowflake)
 	}
 	return fmt.Errorf("%w: %s %d", ErrNotCached, what, id)
 }
-
-func idOf(obj []byte) snowflake.ID { return snowflake.ID(jsonscan.ID(jsonscan.Get(obj, "id"))) }
