@@ -87,7 +87,7 @@ func withSession(t *testing.T, test func(*bed)) {
 			Bot: bot, Shard: theShard, Epoch: 1, SID: "s", S: b.seq, At: time.Now().UnixMilli(),
 			Raw: fmt.Appendf(nil, `{"user":{"id":"%d"},"guilds":[]}`, botUser),
 		})
-		b.commit(discord.EventGuildCreate, guild, fmt.Sprintf(`{"id":"%d"}`, guild))
+		b.commit(discord.EventGuildCreate, guild, fmt.Sprintf(`{"id":"%d","channels":[{"id":"5","type":0}]}`, guild))
 		test(b)
 	})
 }

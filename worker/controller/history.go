@@ -13,7 +13,7 @@ import (
 
 // A library calls the listeners for an edit, a deletion or a reaction only if it has the message in its cache, and a
 // new copy of a worker begins with an empty cache. So the copy first gets the journal's recent message events, with its
-// listeners muted. This file chooses and prepares those events.
+// listeners muted. This file chooses those events, and replay.go prepares them.
 
 // These limits choose the messages that a new copy is told of.
 const (
@@ -29,27 +29,44 @@ const (
 const eventsPerView = 16 * protocol.PageSize
 
 // history returns the journal's events up to the position upTo that put messages into a library's cache, or change them
-// there. guilds is the cache at that position.
-func (c *Copy) history(guilds *cache.Cache, upTo uint64) []*fsm.Entry {
-	entries := slices.DeleteFunc(c.messageEvents(upTo), func(e *fsm.Entry) bool {
-		_, isInGuild := guilds.Home(e.Guild)
-		return e.Guild != 0 && !isInGuild // libraries drop the messages of a guild that the bot has left
-	})
+// there. guilds is the cache at that position, and intents are the copy's.
+func (c *Copy) history(guilds *cache.Cache, upTo uint64, intents discord.Intents) []*fsm.Entry {
 	var cacheSize int
 	c.host.locked(func() { cacheSize = c.worker.MaxMessages() })
-	cached := cachedMessages(entries, cacheSize)
+	entries := chooseHistory(c.messageEvents(upTo), guilds, cacheSize)
+	for i, e := range entries {
+		r := replay{guilds: guilds, guild: e.Guild, followsMembers: intents.Has(discord.IntentGuildMembers)}
+		entries[i] = &fsm.Entry{Type: e.Type, Guild: e.Guild, Raw: r.rewrite(e.Raw)}
+	}
+	return entries
+}
+
+// chooseHistory returns those of the events whose messages a library would still have in its cache. It leaves out the
+// channels that the copy isn't told of, since a library may make up a channel for a message.
+func chooseHistory(entries []*fsm.Entry, guilds *cache.Cache, cacheSize int) []*fsm.Entry {
 	entries = slices.DeleteFunc(entries, func(e *fsm.Entry) bool {
+		guild, _ := guilds.ChannelGuild(discord.Snowflake(jsonscan.ID(jsonscan.Get(e.Raw, "channel_id"))))
+		isUnavailable, _ := guilds.Home(e.Guild)
+		return e.Guild != 0 && (guild != e.Guild || isUnavailable)
+	})
+	cached := cachedMessages(entries, cacheSize)
+	var chosen []*fsm.Entry
+	for _, e := range entries {
 		id := jsonscan.Get(e.Raw, "message_id")
 		if id == nil {
 			id = jsonscan.Get(e.Raw, "id")
 		}
 		// A bulk deletion has no single id, and is always kept.
-		return e.Type != discord.EventMessageDeleteBulk && !cached[jsonscan.ID(id)]
-	})
-	for i, e := range entries {
-		entries[i] = &fsm.Entry{Type: e.Type, Guild: e.Guild, Raw: refresh(guilds, e.Guild, e.Raw)}
+		if e.Type != discord.EventMessageDeleteBulk && !cached[jsonscan.ID(id)] {
+			continue
+		}
+		chosen = append(chosen, e)
+		// discord.js also caches the message that this one replies to or forwards, so it needs its later events.
+		if reference := jsonscan.Get(e.Raw, "message_reference"); reference != nil {
+			cached[jsonscan.ID(jsonscan.Get(reference, "message_id"))] = true
+		}
 	}
-	return entries
+	return chosen
 }
 
 // messageEvents returns the journal's events about messages, up to the position upTo. It reads the journal in several
@@ -125,56 +142,4 @@ func countDeleted(e *fsm.Entry) (count int) {
 		})
 	}
 	return count
-}
-
-// refresh returns the payload d of an old message or reaction, with its users and members as guilds has them, and
-// without its thread. Libraries copy these objects into their own caches, where old ones would undo later changes, or
-// bring back a member who has left.
-func refresh(guilds *cache.Cache, guild discord.Snowflake, d []byte) []byte {
-	user := discord.Snowflake(jsonscan.ID(jsonscan.Get(d, "user_id")))
-	if author := jsonscan.Get(d, "author"); author != nil {
-		user = discord.Snowflake(jsonscan.ID(jsonscan.Get(author, "id")))
-	}
-	return jsonscan.Rewrite(d, func(key string, val []byte) []byte {
-		switch key {
-		case "author":
-			return refreshUser(guilds, guild, val)
-		case "member":
-			return refreshMember(guilds, guild, user, val)
-		case "thread":
-			return nil
-		case "referenced_message":
-			return refresh(guilds, guild, val)
-		case "mentions":
-			return jsonscan.RewriteElements(val, func(user []byte) []byte { return refreshUser(guilds, guild, user) })
-		}
-		return val
-	})
-}
-
-// refreshUser returns a user object with the fields that guilds has for that user. A mention also has a member inside.
-func refreshUser(guilds *cache.Cache, guild discord.Snowflake, user []byte) []byte {
-	id := discord.Snowflake(jsonscan.ID(jsonscan.Get(user, "id")))
-	if now, ok := guilds.User(id); ok {
-		user = jsonscan.Merge(nil, user, now, nil)
-	}
-	return jsonscan.Rewrite(user, func(key string, val []byte) []byte {
-		if key == "member" {
-			return refreshMember(guilds, guild, id, val)
-		}
-		return val
-	})
-}
-
-// refreshMember returns the member object that guilds has for a user. It returns nil if the user is known to have left
-// the guild, and the old object, member, if the cache can't tell.
-func refreshMember(guilds *cache.Cache, guild, user discord.Snowflake, member []byte) []byte {
-	now, ok := guilds.MemberWithUser(guild, user)
-	switch {
-	case ok:
-		return now
-	case guilds.MembersComplete(guild):
-		return nil
-	}
-	return member
 }

@@ -124,7 +124,7 @@ func (c *Copy) setOrigin(startPos uint64, intents discord.Intents, lacksAddon bo
 
 	origin := protocol.Origin{From: startPos, Last: startPos}
 	if !lacksAddon { // only an add-on can keep the listeners from running for old messages
-		origin.History = c.history(guilds, startPos)
+		origin.History = c.history(guilds, startPos, intents)
 	}
 	cluster := ""
 	c.host.o.Backend.View(func(s *fsm.State) {

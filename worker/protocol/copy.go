@@ -126,7 +126,7 @@ func (c *copyBase) startFollowing() bool {
 	// The recent messages come first. They are muted: they fill the library's cache, and no listener is called.
 	for _, entry := range c.cursor.startFollowing() {
 		if stream := c.connections.forEvent(entry); stream != nil {
-			stream.push(Item{Entry: entry, Tag: mutedTag})
+			stream.push(Item{Entry: entry, Tag: replayTag})
 		}
 	}
 	return true

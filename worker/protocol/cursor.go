@@ -172,6 +172,8 @@ const (
 var (
 	mutedTag = []byte(`{"mode":"mute"}`)
 	feedTag  = []byte(`{"mode":"feed"}`)
+	// replayTag marks an event of the history. The guilds that the copy has got have its effects already.
+	replayTag = []byte(`{"mode":"mute","replay":true}`)
 )
 
 // tag returns the tag of the event at a position.

@@ -134,7 +134,7 @@ func (p *program) read() {
 	stream := p.copy.connections.streams[0]
 	items, _ := stream.Take()
 	for _, it := range items {
-		if bytes.Equal(it.Tag, mutedTag) {
+		if bytes.Equal(it.Tag, mutedTag) || bytes.Equal(it.Tag, replayTag) {
 			p.muted++
 		}
 		switch {

@@ -17,13 +17,15 @@ const { exposeEmitHook, withhold } = require('./listeners.cjs');
 const { watchStart } = require('./loading.cjs');
 const { runPaced } = require('./pace.cjs');
 const { Readiness } = require('./ready.cjs');
+const { replay } = require('./replay.cjs');
 const { watchExits } = require('./reruns.cjs');
 const { feedWaits, watchCollectors, watchWaits } = require('./waits.cjs');
 const { asRequest, outsideWork } = require('./work.cjs');
 
 /**
- * The field that the node adds to an event. pos is the event's position, by which the node knows it.
- * @typedef {{ mode: 'run' | 'hold' | 'mute' | 'feed', pos: number, key: string }} Mark
+ * The field that the node adds to an event. pos is the event's position, by which the node knows it. replay is set for
+ * the muted events about messages from before this process.
+ * @typedef {{ mode: 'run' | 'hold' | 'mute' | 'feed', pos: number, key: string, replay?: true }} Mark
  */
 /**
  * An order of the node. The lists have the positions of events.
@@ -42,6 +44,7 @@ const feeds = new WeakMap();
 class Feed {
   /** @type {Map<number, { key: string, dispatch: () => void }>} the held events, by position */
   #held = new Map();
+  #client;
   #timeoutMs;
   /** @type {{ adapters?: Map<string, object> }} has the voice connections, by guild */
   #voice;
@@ -57,6 +60,7 @@ class Feed {
    * @param {import('./link.cjs').Welcome} welcome
    */
   constructor(client, welcome) {
+    this.#client = client;
     this.#timeoutMs = welcome.timeout_ms;
     this.#voice = client.voice ?? {};
     this.readiness = new Readiness(client, welcome);
@@ -78,7 +82,7 @@ class Feed {
     if (mark.mode === 'run') {
       this.#run(mark.pos, mark.key, dispatch);
     } else if (mark.mode === 'mute') {
-      this.#mute(dispatch);
+      this.#mute(mark.replay ? () => replay(this.#client, data, dispatch) : dispatch);
     } else if (mark.mode === 'feed') {
       feedWaits(dispatch, this.#timeoutMs);
     } else {

@@ -19,9 +19,10 @@ from .follow import count_failure, follow_tasks
 from .guilds import FirstGuilds
 from .joins import Joins
 from .link import Link, warn
-from .members import MemberLists, drop_what_is_gone
+from .members import MemberLists, drop_what_is_gone, update_users
 from .pace import Pace
 from .ready import Ready, watch_start
+from .replay import replay
 from .snapshot import Snapshot
 from .standby import Standby
 
@@ -72,6 +73,9 @@ class Gateway:
             self._joins.leave(int(data["id"]))
         if name == "GUILD_CREATE":
             drop_what_is_gone(self._state, data)
+            update_users(self._state, data)
+        if name == "GUILD_MEMBERS_CHUNK" and self._member_lists.is_checking(int(data["guild_id"])):
+            update_users(self._state, data)
         if name == ORDER:
             self._obey(data)
         elif mark is None:
@@ -79,6 +83,8 @@ class Gateway:
             self._follow_start(name, data)
         elif mark["mode"] == RUN:
             self._run(Event(self.tracker, mark), [parse])
+        elif mark.get("replay"):
+            _within(Event(self.tracker, mark), [partial(replay, self._state, data, parse)])
         else:
             self._update_cache(Event(self.tracker, mark), name, parse)
 

@@ -2,7 +2,8 @@
 
 Without botnode, the library forgets its guilds in a new session, and asks for their members anew. A worker gets no
 second READY, so the library would keep the members who have left between two sessions. If as many have joined, it
-would also take its list for complete, and never learn of them.
+would also take its list for complete, and never learn of them. And it never replaces a member or a user that it has, so
+those would keep their old roles, timeouts and names.
 """
 
 from __future__ import annotations
@@ -11,15 +12,40 @@ import asyncio
 from contextvars import Context
 from typing import Any
 
+# The lists that the library only adds to: the field of a GUILD_CREATE, the guild's attribute, and the key of an object.
+_LISTS = (
+    ("channels", "_channels", "id"),
+    ("threads", "_threads", "id"),
+    ("voice_states", "_voice_states", "user_id"),
+    ("stage_instances", "_stage_instances", "id"),
+    ("guild_scheduled_events", "_scheduled_events", "id"),
+    ("soundboard_sounds", "_soundboard_sounds", "sound_id"),
+    ("soundboard_sounds", "_sounds", "sound_id"),  # in py-cord
+)
+
 
 def drop_what_is_gone(state: Any, data: Any) -> None:
-    """Removes from a known guild what its GUILD_CREATE doesn't list. The library only adds to these lists."""
+    """Removes from a known guild what its GUILD_CREATE doesn't list."""
     guild = getattr(state, "_guilds", {}).get(int(data["id"]))
-    for field, key in (("channels", "id"), ("threads", "id"), ("voice_states", "user_id")):
-        cached = getattr(guild, "_" + field, None)
+    for field, attribute, key in _LISTS:
+        cached = getattr(guild, attribute, None)
         if cached and (field in data):
             for gone in cached.keys() - {int(listed[key]) for listed in data[field]}:
                 del cached[gone]
+    # The library replaces these lists in the guild, but only adds to its own, which has those of all guilds.
+    for field in ("emojis", "stickers", "soundboard_sounds"):
+        for old in getattr(guild, field, ()) if field in data else ():
+            getattr(state, "_" + field, {}).pop(old.id, None)
+
+
+def update_users(state: Any, data: Any) -> None:
+    """Updates the cached users of the members that a GUILD_CREATE or a chunk lists."""
+    users = getattr(state, "_users", {})
+    for member in data.get("members", ()):
+        user: Any = users.get(int(member["user"]["id"]))
+        # The bot's own user has fields that a member's lacks.
+        if user is not state.user and hasattr(user, "_update"):
+            user._update(member["user"])
 
 
 class MemberLists:
@@ -28,25 +54,45 @@ class MemberLists:
     def __init__(self, state: Any) -> None:
         self._state = state
         self._checks: dict[int, asyncio.Task[None]] = {}  # the latest of each guild
+        # By guild and id: the members that neither the guild's last GUILD_CREATE nor a chunk since has listed.
+        self._unlisted: dict[int, dict[int, Any]] = {}
+        has_names = hasattr(state, "_get_create_guild") and hasattr(state, "process_chunk_requests")
         # A program that has turned the library's requests for members off gets none from here either.
-        if getattr(state, "_chunk_guilds", False) and hasattr(state, "_get_create_guild"):
+        if getattr(state, "_chunk_guilds", False) and has_names:
             self._get_create_guild = state._get_create_guild
-            state._get_create_guild = self._receive
+            self._process_chunk_requests = state.process_chunk_requests
+            state._get_create_guild = self._receive_guild
+            state.process_chunk_requests = self._receive_chunk
 
-    def _receive(self, data: Any) -> Any:
+    def is_checking(self, guild_id: int) -> bool:
+        return guild_id in self._unlisted
+
+    def _receive_guild(self, data: Any) -> Any:
         """Replaces the library's function that stores the guild of a GUILD_CREATE."""
         guild = self._get_create_guild(data)
         listed = {int(member["user"]["id"]) for member in data.get("members", ())}
-        if unlisted := [member for member in guild.members if member.id not in listed]:
+        if unlisted := {member.id: member for member in guild.members if member.id not in listed}:
+            self._unlisted[guild.id] = unlisted
             # In a context of its own, the check doesn't keep the event open.
             check = self._check(guild, unlisted)
             self._checks[guild.id] = Context().run(lambda: asyncio.create_task(check))
         return guild
 
-    async def _check(self, guild: Any, unlisted: list[Any]) -> None:
-        """Has the library add the newcomers, and removes those of the unlisted members who have left."""
+    def _receive_chunk(self, guild_id: int, nonce: str | None, members: list[Any], complete: bool) -> None:
+        """Replaces the library's function that stores a chunk's new members, and stores the unlisted ones too."""
+        unlisted = self._unlisted.get(guild_id, {})
+        for member in members:
+            if unlisted.pop(member.id, None):
+                member.guild._add_member(member)
+        self._process_chunk_requests(guild_id, nonce, members, complete)
+
+    async def _check(self, guild: Any, unlisted: dict[int, Any]) -> None:
+        """Asks for all members, and removes those of the unlisted members who have left."""
         present = {member.id for member in await self._state.chunk_guild(guild)}
-        for member in unlisted:
+        if self._unlisted.get(guild.id) is not unlisted:
+            return  # the guild has been sent again, and has a newer check
+        del self._unlisted[guild.id]
+        for member in unlisted.values():
             has_rejoined = guild.get_member(member.id) is not member
             if member.id not in present and not has_rejoined:
                 guild._remove_member(member)

@@ -57,7 +57,11 @@ WANTED: dict[str, tuple[str, ...]] = {
         f"_get_create_guild in {_STATE}.parse_guild_create",
         f"_chunk_guilds in {_STATE}.__init__",
         f"{_STATE}.chunk_guild",
+        f"{_STATE}.process_chunk_requests",
+        f"_users in {_STATE}.store_user",
+        "Guild._add_member",
         "Guild._remove_member",
+        "User._update",
     ),
     _SLOW: (
         "Client.before_identify_hook",

@@ -29,7 +29,7 @@ class Snapshot:
     def __init__(self, obj: Any, depth: int = 0) -> None:
         self._object = obj
         self._fields: dict[str, Any] = {}
-        slots = _slots(obj.__class__)
+        slots = slots_of(obj.__class__)
         if slots is None:
             return
         for name in (*slots, *getattr(obj, "__dict__", ())):
@@ -62,7 +62,7 @@ def _same(kept: Any, now: Any) -> bool:
 
 
 @functools.lru_cache(maxsize=None)
-def _slots(cls: type) -> tuple[str, ...] | None:
+def slots_of(cls: type) -> tuple[str, ...] | None:
     """Returns the names of a class's slots, or None if it isn't one of the library's models."""
     if not any(base.__module__.split(".")[0] in LIBRARIES for base in cls.__mro__):
         return None
