@@ -23,7 +23,7 @@ func skipMeasurementIfShort(t *testing.T) {
 	}
 }
 
-func TestMain(m *testing.M) { os.Exit(testcluster.Main(m)) }
+func TestMain(m *testing.M) { os.Exit(testcluster.Main(m, cachingGoBot)) }
 
 // library is a Discord library and its bot in testdata.
 type library struct {

@@ -1,0 +1,157 @@
+//go:build workers && linux
+
+package workers
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/testkit/richguilds"
+)
+
+// recordingVariable names the folder test/integration/fixtures of github.com/manelsen/Accord.jl, which has a session
+// that was recorded at discord.com.
+const recordingVariable = "BOTNODE_RECORDING"
+
+// guildData is what a scriptedDiscord serves.
+type guildData struct {
+	ready         []byte
+	before, after [][]byte
+	// events lead from before to after, and later follow them.
+	events, later []richguilds.Event
+	// moderator is "GUILD/USER" for a member who writes, and then loses a role. It may be empty.
+	moderator string
+	// isRecorded means that after is only a copy of before.
+	isRecorded bool
+}
+
+func richData(*testing.T) guildData {
+	const eve = "1480898012799565830" // loses a role, and writes nothing among the events
+	data := guildData{
+		ready: richguilds.Ready(), before: richguilds.Before(), after: richguilds.After(),
+		events: richguilds.Events(), later: richguilds.Later(),
+	}
+	guild := data.before[0]
+	data.moderator = textAt(guild, "id") + "/" + eve
+	members := listAt(guild, "members")
+	member := members[slices.IndexFunc(members, func(m json.RawMessage) bool { return textAt(m, "user", "id") == eve })]
+	written := data.events[0]
+	written.Data = withFields(written.Data, map[string]any{
+		"id": idAt(richguilds.Present()), "author": fieldsOf(member)["user"], "member": member,
+	})
+	data.events = slices.Insert(data.events, 0, written)
+	return data
+}
+
+// recordedData reads the recording. It doesn't have the guilds as they are after its events. But those events remove
+// nothing from the first guilds, so a restarted bot gets these again.
+func recordedData(t *testing.T) (data guildData) {
+	dir := os.Getenv(recordingVariable)
+	if dir == "" {
+		t.Skipf("it needs the fixtures of github.com/manelsen/Accord.jl: set %s", recordingVariable)
+	}
+	payloads := readRecording(t, dir)
+	self := []byte(textAt(payloads[0], "d", "user", "id"))
+	// A second session of the recording has other ids for the first one's guild and channel.
+	const guild, channel, otherGuild, otherChannel = "900000000000000008", "900000000000000009",
+		"900000000000000009", "900000000000000004"
+	asInFirstSession := strings.NewReplacer(otherGuild, guild, otherChannel, channel)
+	for _, payload := range payloads {
+		e := richguilds.Event{Type: textAt(payload, "t")}
+		e.Data = bytes.ReplaceAll(withFields(fieldsOf(payload)["d"], nil), self, []byte(richguilds.Self))
+		if textAt(e.Data, "guild_id") == otherGuild {
+			e.Data = []byte(asInFirstSession.Replace(string(e.Data)))
+		}
+		switch e.Type {
+		case discord.EventReady:
+			data.ready = e.Data
+		case discord.EventGuildCreate:
+			data.before = append(data.before, e.Data)
+		default:
+			data.events = append(data.events, e)
+		}
+	}
+	data.after = slices.Clone(data.before)
+	data.isRecorded = true
+	return data
+}
+
+// readRecording returns the payloads of the events, by their sequence numbers.
+func readRecording(t *testing.T, dir string) (payloads []json.RawMessage) {
+	files, _ := filepath.Glob(filepath.Join(dir, "gateway_*.json"))
+	if len(files) == 0 {
+		t.Fatalf("%s=%s has no gateway_*.json", recordingVariable, dir)
+	}
+	for _, file := range files {
+		var list []json.RawMessage
+		content, err := os.ReadFile(file)
+		if err := cmp.Or(err, json.Unmarshal(content, &list)); err != nil {
+			t.Fatal(err)
+		}
+		payloads = append(payloads, list...)
+	}
+	seq := func(payload json.RawMessage) int {
+		n, _ := strconv.Atoi(textAt(payload, "s"))
+		return n
+	}
+	payloads = slices.DeleteFunc(payloads, func(p json.RawMessage) bool { return textAt(p, "op") != "0" })
+	slices.SortStableFunc(payloads, func(a, b json.RawMessage) int { return seq(a) - seq(b) })
+	return payloads
+}
+
+const discordEpoch = 1420070400000
+
+func idAt(t time.Time) string { return fmt.Sprint((t.UnixMilli() - discordEpoch) << 22) }
+
+var quotedID = regexp.MustCompile(`"\d{19}"`)
+
+// moveToNow makes the events happen now, by their ids. The node would take old ones for a backlog.
+func (data *guildData) moveToNow() {
+	present, _ := strconv.ParseInt(idAt(richguilds.Present()), 10, 64)
+	now, _ := strconv.ParseInt(idAt(time.Now()), 10, 64)
+	move := func(object []byte) []byte {
+		return quotedID.ReplaceAllFunc(object, func(quoted []byte) []byte {
+			id, err := strconv.ParseInt(string(quoted[1:len(quoted)-1]), 10, 64)
+			if err != nil || id < present {
+				return quoted
+			}
+			return fmt.Appendf(nil, `"%d"`, id-present+now)
+		})
+	}
+	for i, guild := range data.after {
+		data.after[i] = move(guild)
+	}
+	for _, events := range [][]richguilds.Event{data.events, data.later} {
+		for i, e := range events {
+			events[i].Data = move(e.Data)
+			if e.Type == discord.EventInteractionCreate {
+				events[i].Data = withFields(events[i].Data, map[string]any{
+					"id": fmt.Sprint(now + int64(i)), "token": fmt.Sprint("scripted", i),
+					"application_id": richguilds.Self,
+				})
+			}
+		}
+	}
+}
+
+// dumpCommand returns the command /dump, in a direct message, where it changes no guild in a cache.
+func dumpCommand(token string) richguilds.Event {
+	const user = `{"id":"1000000000000000001","username":"tester","global_name":null,"discriminator":"0","avatar":null}`
+	return richguilds.Event{Type: discord.EventInteractionCreate, Data: withFields([]byte(`{
+		"type":2,"version":1,"data":{"id":"1000000000000000003","name":"dump","type":1},"user":`+user+`,
+		"channel_id":"1000000000000000002","locale":"en-US","app_permissions":"0","context":1,"entitlements":[],
+		"channel":{"id":"1000000000000000002","type":1,"flags":0,"last_message_id":null,"recipients":[`+user+`]},
+		"authorizing_integration_owners":{"0":"0"},"attachment_size_limit":10485760}`),
+		map[string]any{"id": idAt(time.Now()), "token": token, "application_id": richguilds.Self})}
+}
