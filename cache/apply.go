@@ -107,7 +107,7 @@ func (c *Cache) Apply(shard, total int, name string, d []byte) {
 // ApplySliced is Apply with the result of Slice, which saves scanning d. If the slices don't fit d,
 // d is scanned after all.
 func (c *Cache) ApplySliced(shard, total int, name string, d, slices []byte) {
-	eff, ok := effects[name]
+	eff, ok := effectOf(name)
 	if !ok {
 		return
 	}

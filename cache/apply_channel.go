@@ -96,6 +96,9 @@ func (c *applier) threadWrite(e *event) {
 	}
 	if e.id != 0 {
 		c.store(Threads, key{e.guild, e.id}, e.d, overlay, skipThread)
+		if c.effects.Implied && len(e.member) > len("null") {
+			c.threadMember(e.guild, e.id, e.member)
+		}
 		c.forumPost(e)
 	}
 }

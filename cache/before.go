@@ -23,7 +23,7 @@ var changed = map[string]change{
 	"GUILD_STICKERS_UPDATE":         wholeList(Stickers),
 	"GUILD_ROLE_UPDATE":             inGuild(Roles, func(e *event) uint64 { return idOf(e.role) }),
 	"GUILD_ROLE_DELETE":             inGuild(Roles, func(e *event) uint64 { return jsonscan.ID(e.roleID) }),
-	"CHANNEL_UPDATE":                {Channels, channelBefore},
+	"CHANNEL_UPDATE":                {Channels, channelBeforeUpdate},
 	"CHANNEL_DELETE":                {Channels, channelBefore},
 	"THREAD_UPDATE":                 {Threads, channelBefore},
 	"THREAD_DELETE":                 {Threads, channelBefore},
@@ -51,8 +51,8 @@ func KindBefore(name string) (Kind, bool) {
 
 // Before returns the cached object that an update or delete event is about to change, in Discord's form, or nil. It is
 // called before Apply, so that a handler can be shown both the old object and the event. For a bulk deletion it returns
-// a list of the cached messages, and for an update of a guild's emojis or stickers the whole list. It may be called only
-// by the goroutine that applies events.
+// a list of the cached messages, and for an update of a guild's emojis or stickers the whole list. It may be called
+// only by the goroutine that applies events.
 func (c *Cache) Before(name string, d []byte) []byte {
 	ch, ok := changed[name]
 	if !ok {
@@ -91,6 +91,25 @@ func guildBefore(c *Cache, e *event) ([]byte, bool) { return c.before(Guilds, e.
 
 func channelBefore(c *Cache, e *event) ([]byte, bool) { return c.Channel(discord.Snowflake(e.id)) }
 
+// channelBeforeUpdate adds the field "threads" to a channel whose overwrites change, since its threads may be dropped.
+func channelBeforeUpdate(c *Cache, e *event) ([]byte, bool) {
+	channel, isCached := channelBefore(c, e)
+	const overwrites = "permission_overwrites"
+	keepsOverwrites := bytes.Equal(jsonscan.Get(channel, overwrites), jsonscan.Get(e.d, overwrites))
+	if !isCached || !c.by.effects.WholeBefore || keepsOverwrites {
+		return channel, isCached
+	}
+	threads := []byte("[")
+	for _, id := range c.threadsOf(e.guild, []uint64{e.id}) {
+		thread, _ := c.Channel(discord.Snowflake(id))
+		threads = appendElement(threads, thread)
+	}
+	if len(threads) == len("[") {
+		return channel, true
+	}
+	return prependField(channel, "threads", string(threads)+"]"), true
+}
+
 func memberBefore(c *Cache, e *event) ([]byte, bool) {
 	return c.MemberWithUser(discord.Snowflake(e.guild), discord.Snowflake(idOf(e.user)))
 }
@@ -106,7 +125,7 @@ func wholeList(kind Kind) change {
 		if !c.by.effects.WholeBefore || c.tables[kind].policy.Mode == Off {
 			return nil, false
 		}
-		return c.appendList(nil, kind, e.guild), true
+		return c.appendList(nil, kind, e.guild, showAll), true
 	}}
 }
 

@@ -30,15 +30,18 @@ func (x *index) freeze() index {
 
 // Thaw returns a copy of a frozen cache to which events can be applied. The copy shares whatever it doesn't write. It
 // evicts nothing, because a frozen cache doesn't know the order of its writes.
-func (c *Cache) Thaw() *Cache {
+func (c *Cache) Thaw() *Cache { return c.ThawUnder(c.Policies()) }
+
+// ThawUnder is Thaw for a copy whose writes follow other policies.
+func (c *Cache) ThawUnder(policies Policies) *Cache {
 	t := &Cache{seq: c.seq, sum: c.sum, stores: stores{self: c.stores.self}, index: index{available: c.index.available}}
 	t.by = &applier{writer: writer{Cache: t}}
 	for i := range c.tables {
 		from := &c.tables[i]
-		t.tables[i] = table{kind: from.kind, policy: from.policy, bytes: from.bytes}
+		t.tables[i] = table{kind: from.kind, policy: policies[i], bytes: from.bytes}
 		t.tables[i].recs.pages = from.recs.pages.Fork()
-		if from.policy.Mode == Bounded {
-			t.tables[i].policy = Policy{Mode: On, Filter: from.policy.Filter}
+		if policies[i].Mode == Bounded {
+			t.tables[i].policy = Policy{Mode: On, Filter: policies[i].Filter}
 		}
 	}
 	forks := t.plainTrees()

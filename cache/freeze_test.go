@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 const frozenGuild = discord.Snowflake(7)
@@ -134,4 +135,16 @@ func TestMembersComplete(t *testing.T) {
 	if c.MembersComplete(frozenGuild) {
 		t.Error("who is unverified may have left")
 	}
+}
+
+// A worker's guilds are rebuilt from a checkpoint, which lacks the members that the cluster has fetched since.
+func TestGuildHasTheMembersThatWereFetchedLater(t *testing.T) {
+	c := filled(everything())
+	c.Apply(0, 1, "GUILD_CREATE", []byte(`{"id":"100","presences":[{"user":{"id":"3"}}]}`)) // 1 and 2 become unverified
+	past := c.Freeze()
+	c.Apply(0, 1, "GUILD_MEMBERS_CHUNK", []byte(`{"guild_id":"100","members":[
+		{"user":{"id":"1"},"roles":[]},{"user":{"id":"3"},"roles":["402"]},{"user":{"id":"4"}}]}`))
+	d := past.AppendGuildCreate(nil, 100, GuildView{Members: AllMembers, Presences: true, Newest: c})
+	same(t, "the members", jsonscan.Get(d, "members"),
+		`[{"user":{"id":"1","username":"ann"},"roles":[]},{"user":{"id":"3"},"roles":["402"]}]`)
 }

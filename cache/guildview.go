@@ -25,7 +25,8 @@ type GuildView struct {
 	Members   MemberChoice
 	Presences bool
 	// Newest, if set, is asked about the members who may have left or changed unseen. AllMembers lists them as Newest
-	// has them, and only if it has seen them since. It is the same cache, or a later state of it.
+	// has them, and only if it has seen them since. It is also asked for the members in use that aren't cached. It is
+	// the same cache, or a later state of it.
 	Newest *Cache
 	// Large, if set, replaces the field "large", which Discord has set for the node's own session.
 	Large *bool
@@ -42,7 +43,7 @@ func (c *Cache) AppendGuildCreate(dst []byte, guild discord.Snowflake, view Guil
 		if c.tables[kind].policy.Mode == Off {
 			return showEmpty
 		}
-		return showAll
+		return showWithCurrentUsers
 	})
 	// discord.js treats a guild as unavailable unless its GUILD_CREATE says otherwise.
 	dst = append(dst, `,"unavailable":false,"presences":[`...)
@@ -52,22 +53,27 @@ func (c *Cache) AppendGuildCreate(dst []byte, guild discord.Snowflake, view Guil
 		}
 	}
 	dst = append(dst, `],"members":[`...)
-	switch view.Members {
-	case AllMembers:
-		for user, o := range c.GuildMembersWithUsers(guild, 0) {
-			isListed := true
-			if view.Newest != nil && c.Unverified(guild, user) {
-				o, isListed = view.Newest.verifiedMember(guild, user)
-			}
-			if isListed {
-				dst = appendElement(dst, o)
-			}
-		}
-	case MembersInUse:
-		dst = c.appendInUse(dst, guild, view.Presences)
-	case NoMembers:
+	if view.Members == AllMembers {
+		dst = c.appendAllMembers(dst, guild, view.Newest)
+	}
+	if view.Members != NoMembers {
+		dst = c.appendInUse(dst, guild, view)
 	}
 	return append(dst, "]}"...)
+}
+
+// appendAllMembers appends the cached members to a JSON array whose closing bracket is still missing.
+func (c *Cache) appendAllMembers(dst []byte, guild discord.Snowflake, newest *Cache) []byte {
+	for user, o := range c.GuildMembersWithUsers(guild, 0) {
+		isListed := true
+		if newest != nil && c.Unverified(guild, user) {
+			o, isListed = newest.verifiedMember(guild, user)
+		}
+		if isListed {
+			dst = appendElement(dst, o)
+		}
+	}
+	return dst
 }
 
 // WithLarge sets the field "large" in a guild's object, or in the d of its GUILD_CREATE, if it has that field.
@@ -109,23 +115,32 @@ func (c *Cache) withCurrentUser(kind Kind, obj []byte) []byte {
 	return jsonscan.Merge(nil, obj, object(userFields[kind], jsonscan.Merge(nil, old, current, isNotInOld)), nil)
 }
 
-// appendInUse appends the members that MembersInUse stands for to a JSON array whose closing bracket is still missing.
-func (c *Cache) appendInUse(dst []byte, guild discord.Snowflake, presences bool) []byte {
+// appendInUse appends the members that MembersInUse stands for, unless AllMembers has listed them, to a JSON array
+// whose closing bracket is still missing.
+func (c *Cache) appendInUse(dst []byte, guild discord.Snowflake, view GuildView) []byte {
 	seen := make(map[discord.Snowflake]bool)
 	add := func(user discord.Snowflake) {
 		if seen[user] {
 			return
 		}
 		seen[user] = true
-		if o, ok := c.MemberWithUser(guild, user); ok {
-			dst = appendElement(dst, o)
+		isCached := c.tables[Members].recs.has(key{uint64(guild), uint64(user)})
+		var member []byte
+		switch {
+		case isCached && view.Members == MembersInUse:
+			member, _ = c.MemberWithUser(guild, user)
+		case !isCached && view.Newest != nil: // the cluster may have fetched it since
+			member, _ = view.Newest.verifiedMember(guild, user)
+		}
+		if member != nil {
+			dst = appendElement(dst, member)
 		}
 	}
 	add(c.SelfID())
 	for user := range c.GuildVoiceStates(guild) {
 		add(user)
 	}
-	if presences {
+	if view.Presences {
 		for user := range c.GuildPresences(guild) {
 			add(user)
 		}
@@ -140,6 +155,7 @@ const (
 	showNot show = iota
 	showEmpty
 	showAll
+	showWithCurrentUsers // like showAll, but see withCurrentUser
 )
 
 // openGuild appends a guild's JSON object with the lists in the table exported, but without the closing brace. object
@@ -155,20 +171,22 @@ func (c *Cache) openGuild(dst []byte, guild uint64, object []byte, shows func(Ki
 			continue
 		}
 		dst = append(dst, `,"`+list.name+`":`...)
-		if how == showAll {
-			dst = c.appendList(dst, list.kind, guild)
-		} else {
-			dst = append(dst, "[]"...)
-		}
+		dst = c.appendList(dst, list.kind, guild, how)
 	}
 	return dst
 }
 
 // appendList appends a JSON array of a guild's objects of a kind.
-func (c *Cache) appendList(dst []byte, kind Kind, guild uint64) []byte {
+func (c *Cache) appendList(dst []byte, kind Kind, guild uint64, how show) []byte {
+	if how == showEmpty {
+		return append(dst, "[]"...)
+	}
 	dst = append(dst, '[')
 	for _, o := range c.GuildList(kind, discord.Snowflake(guild), 0) {
-		dst = appendElement(dst, c.withCurrentUser(kind, o))
+		if how == showWithCurrentUsers {
+			o = c.withCurrentUser(kind, o)
+		}
+		dst = appendElement(dst, o)
 	}
 	return append(dst, ']')
 }

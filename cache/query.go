@@ -221,6 +221,26 @@ func (c *Cache) GuildUnverified(guild discord.Snowflake) bool {
 	return in && !h.unavailable && c.stores.unverified.hasGroup(uint64(guild))
 }
 
+// PresencesWithoutMembers returns, sorted, the users of a guild who have a presence and no member, and the number of
+// all its presences.
+func (c *Cache) PresencesWithoutMembers(guild discord.Snowflake) (users []discord.Snowflake, presences int) {
+	ids := c.tables[Presences].recs.ids(uint64(guild))
+	for _, id := range ids {
+		if !c.tables[Members].recs.has(key{uint64(guild), id}) {
+			users = append(users, discord.Snowflake(id))
+		}
+	}
+	return users, len(ids)
+}
+
+// HasRoomForMembers reports whether so many further members would be cached, without others being dropped for them.
+func (c *Cache) HasRoomForMembers(count int) bool {
+	const memberBytes = 1 << 10 // at most, as a rule
+	t := &c.tables[Members]
+	wouldExceed := t.policy.exceeded(t.recs.len()+count, t.bytes+int64(count)*memberBytes)
+	return t.policy.Mode != Off && t.policy.Filter == nil && !wouldExceed
+}
+
 // Unverified reports whether a member may have left unseen.
 func (c *Cache) Unverified(guild, user discord.Snowflake) bool {
 	return c.stores.unverified.has(key{uint64(guild), uint64(user)})

@@ -10,6 +10,17 @@ import (
 // iteration ends. The bytes stay valid afterwards.
 type Objects = iter.Seq2[discord.Snowflake, []byte]
 
+// completed adds to an object what is stored apart from it: a member's user, and a channel's last message.
+func (c *Cache) completed(kind Kind, id uint64, obj []byte) []byte {
+	switch kind {
+	case Members:
+		return c.withUser(obj, id)
+	case Channels, Threads:
+		return c.withLast(obj, id)
+	}
+	return obj
+}
+
 // list walks the objects of a kind in a group (a guild or a channel), from an id on. complete, if not nil, turns what
 // is stored into what Discord would send.
 func (c *Cache) list(kind Kind, group, from discord.Snowflake, complete func([]byte, uint64) []byte) Objects {
@@ -40,15 +51,10 @@ func (c *Cache) Guilds() Objects {
 // Discord sends: members with their user, channels with their last message.
 // Kinds that aren't held by guild (Guilds, Users, Messages) are empty.
 func (c *Cache) GuildList(kind Kind, guild, from discord.Snowflake) Objects {
-	switch kind {
-	case Members:
-		return c.list(kind, guild, from, c.withUser)
-	case Channels, Threads:
-		return c.list(kind, guild, from, c.withLast)
-	case Guilds, Users, Messages:
+	if kind == Guilds || kind == Users || kind == Messages {
 		return func(func(discord.Snowflake, []byte) bool) {}
 	}
-	return c.list(kind, guild, from, nil)
+	return c.list(kind, guild, from, func(obj []byte, id uint64) []byte { return c.completed(kind, id, obj) })
 }
 
 // GuildChannels walks a guild's channels, without its threads.

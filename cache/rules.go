@@ -18,13 +18,14 @@ type Effects struct {
 	Obfuscation bool
 	// Implied means that an event also makes the changes for which Discord sends no event of their own: see implied.go.
 	Implied bool
-	// WholeBefore means that Before returns objects with their guild_id, and also lists of emojis and stickers.
+	// WholeBefore means that Before returns objects with their guild_id, a channel with the threads that its update
+	// may hide, and also lists of emojis and stickers.
 	WholeBefore bool
 }
 
-// NewestEffects returns the effects of the newest rules, for a session that is told of all changes of members.
+// NewestEffects returns all effects.
 func NewestEffects() Effects {
-	return Effects{Threads: true, Obfuscation: true, Implied: true, WholeBefore: true}
+	return Effects{Threads: true, Bans: true, Obfuscation: true, Implied: true, WholeBefore: true}
 }
 
 // Follow sets the effects of the events to come.

@@ -26,6 +26,8 @@ type overlay struct {
 	bulk   map[snowflake.ID][]byte // the old messages of a bulk deletion
 	list   []byte                  // the guild's old emojis or stickers; nil once replaced
 	self   []byte                  // the bot's own user before a USER_UPDATE; nil once replaced
+	// threads has the threads that an updated channel had, until disgo removes them.
+	threads map[snowflake.ID][]byte
 	// unready is set for a GUILD_CREATE of a guild that the bot was already in.
 	unready bool
 	// leaving is set while disgo's GUILD_DELETE handler is clearing the caches.
@@ -67,6 +69,8 @@ func newOverlay(c *botnode.Context, data gateway.EventData) *overlay {
 		t.unready = !c.Invited()
 	case gateway.EventMessageDeleteBulk:
 		t.bulk = byID(c.Before())
+	case gateway.EventChannelUpdate:
+		t.threads = byID(jsonscan.Get(t.before, "threads"))
 	case gateway.EventGuildDelete:
 		t.leaving = true
 	case gateway.EventGuildEmojisUpdate:

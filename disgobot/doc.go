@@ -44,7 +44,7 @@
 //     disgo's policies and flags. Thread members are not cached.
 //   - GuildJoin also comes for a guild that invited the bot while it was offline.
 //     GuildAvailable is reported as GuildReady, GuildsReady may come more than once.
-//   - ThreadHide never comes, and OldLastPinTimestamp is already the new one: the caches have applied the event.
+//   - OldLastPinTimestamp is already the new one: the caches have applied the event.
 //   - Ready comes once per session, not once per process. Resumed, HeartbeatAck and raw events
 //     never come. Gateway status and latency don't reflect the node's connection.
 //   - A listener can't wait for a later event of its guild, such as the guild's member chunks: that

@@ -2,6 +2,7 @@ package disgobot
 
 import (
 	"iter"
+	"maps"
 	"slices"
 
 	"github.com/disgoorg/disgo/cache"
@@ -104,7 +105,29 @@ func (c *channelCache) Channels() iter.Seq[discord.GuildChannel] {
 	if c.t != nil && c.t.leaving {
 		return func(func(discord.GuildChannel) bool) {}
 	}
-	return c.channelsBelow.Channels()
+	return func(yield func(discord.GuildChannel) bool) {
+		for _, thread := range c.hiddenThreads() {
+			if !yield(thread) {
+				return
+			}
+		}
+		c.channelsBelow.Channels()(yield)
+	}
+}
+
+// hiddenThreads returns the threads that the replicated cache has dropped because the event hides their channel. disgo
+// has yet to find them, to call the listeners of ThreadHide.
+func (c *channelCache) hiddenThreads() (hidden []discord.GuildChannel) {
+	if c.t == nil {
+		return nil
+	}
+	for _, id := range slices.Sorted(maps.Keys(c.t.threads)) {
+		var thread discord.GuildChannel
+		if _, err := c.v.Channel(id); err != nil && payload.Unmarshal(c.t.threads[id], &thread, c.t.guild) == nil {
+			hidden = append(hidden, thread)
+		}
+	}
+	return hidden
 }
 
 // ChannelsForGuild implements cache.ChannelCache.
@@ -165,6 +188,9 @@ func (c *channels) Put(snowflake.ID, discord.GuildChannel) { c.t.replaced(kinds.
 func (c *channels) Remove(id snowflake.ID) (discord.GuildChannel, bool) {
 	ch, ok := c.old(id)
 	c.t.replaced(kinds.Channels)
+	if c.t != nil {
+		delete(c.t.threads, id)
+	}
 	return ch, ok
 }
 

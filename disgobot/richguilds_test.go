@@ -50,6 +50,8 @@ func noting(t *testing.T, n *notes) *botnode.Bot {
 		case *events.EmojiCreate, *events.EmojiUpdate, *events.EmojiDelete,
 			*events.StickerCreate, *events.StickerUpdate, *events.StickerDelete:
 			n.add("%T", e)
+		case *events.ThreadHide:
+			n.add("a thread of %d is hidden", e.ParentID)
 		case *events.SelfUpdate:
 			n.add("%s is now %s", e.OldSelfUser.Username, e.SelfUser.Username)
 		}
@@ -97,6 +99,7 @@ func TestRichGuildsReachTheListeners(t *testing.T) {
 			"a listener's vote has an answer: true", "a listener's removed vote has an answer: true",
 			"a handler's vote has an answer: true", "booster is for boosters: true", "patron is for boosters: false",
 			"the old stage has its guild: true", "the old event has its guild: true", "simbot is now renamed", "resumed",
+			"a thread of 1480898014573756845 is hidden",
 			"*events.EmojiCreate", "*events.EmojiDelete", "*events.StickerCreate", "*events.StickerDelete",
 		} {
 			if !slices.Contains(n.seen, want) {

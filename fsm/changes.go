@@ -80,7 +80,7 @@ func (c *Changes) note(cmd Command) {
 		return
 	case *Done, *Fail, *Yield, *ResolveDeadLetter, *KVWrite, *KVBatch, *Tick, *Fire,
 		*Expire, *Import, *TouchClient, *BeginClient, *Fragment,
-		*RememberAnswers, *Ack, *Allow, *Erased:
+		*RememberAnswers, *Ack, *Allow, *Erased, *CountMembers:
 		return
 	case *OpenClient, *AttachClient, *CloseClient, *ExpireClients, *PutClientKey, *DropClientKey:
 		c.Clients = true
@@ -117,6 +117,11 @@ func (c *Changes) note(cmd Command) {
 	case *Settle:
 		c.touch(cmd.Bot, cmd.Shard)
 		return
+	case *Repair:
+		c.touch(cmd.Bot, cmd.Shard)
+		if !cmd.IsLast {
+			return
+		}
 	case *Succession:
 		for _, index := range cmd.Shards {
 			c.touch(cmd.Bot, ShardKey{Layout: cmd.Total, Index: index})

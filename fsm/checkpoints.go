@@ -81,7 +81,8 @@ func (b *Bot) countForConsumers(s *State, e *Entry) {
 		last.at = e.At
 	}
 	boundGrows := b.CatchUpBoundGrows(s)
-	if boundGrows && e.Join == JoinOld {
+	isSentAgain := e.Join == JoinOld || e.Type == EventRepair
+	if boundGrows && isSentAgain {
 		last.bytes += b.weightOfArrivingGuild(e)
 	} else {
 		last.bytes += e.Weight()
@@ -214,19 +215,21 @@ type Past struct {
 	frozen  *cache.Cache
 	entries []*Entry
 	effects cache.Effects
+	// policies are the present ones: a cache may have been turned on since the checkpoint.
+	policies cache.Policies
 }
 
 // Past returns what is needed to rebuild the cache at a position. ok is false if the position is before the oldest
 // checkpoint, or beyond the journal's end.
 func (s *State) Past(b *Bot, pos uint64) (p Past, ok bool) {
 	if pos == b.LastPos {
-		return Past{frozen: b.cache.Freeze()}, true
+		return Past{frozen: b.cache.Freeze(), policies: b.cache.Policies()}, true
 	}
 	for _, cp := range slices.Backward(b.consumers.checkpoints) {
 		if cp.pos > pos || pos > b.LastPos {
 			continue
 		}
-		p = Past{frozen: cp.frozen}
+		p = Past{frozen: cp.frozen, policies: b.cache.Policies()}
 		for e := range b.RetainedFrom(cp.pos + 1) {
 			if e.Pos > pos {
 				break
@@ -253,7 +256,7 @@ func (p Past) Cache() *cache.Cache {
 	if len(p.entries) == 0 {
 		return p.frozen
 	}
-	c := p.frozen.Thaw()
+	c := p.frozen.ThawUnder(p.policies)
 	c.Follow(p.effects)
 	for _, e := range p.entries {
 		c.Apply(int(e.Shard.Index), int(e.Shard.Layout), e.Type, e.Raw)

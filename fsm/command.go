@@ -151,6 +151,10 @@ const (
 	KindErased       Kind = 101
 	KindExpireEvents Kind = 102
 
+	// Corrections of the caches.
+	KindRepair       Kind = 37
+	KindCountMembers Kind = 38
+
 	// The cluster's newest backups.
 	KindNoteBackup Kind = 104
 
@@ -202,6 +206,8 @@ var table = map[Kind]func() Command{
 	KindSuccession:        func() Command { return new(Succession) },
 	KindSucceed:           func() Command { return new(Succeed) },
 	KindSettle:            func() Command { return new(Settle) },
+	KindRepair:            func() Command { return new(Repair) },
+	KindCountMembers:      func() Command { return new(CountMembers) },
 	KindHoldBots:          func() Command { return new(HoldBots) },
 	KindRemoveBot:         func() Command { return new(RemoveBot) },
 	KindGrant:             func() Command { return new(Grant) },

@@ -161,7 +161,7 @@ func (p *Progress) unfinishedUpTo(last uint64) (positions []uint64) {
 // wouldRun reports whether the copy cp of the worker's consumer c gets an event to run that c hasn't finished.
 func (b *Bot) wouldRun(c *Consumer, cp *Copy, e *Entry) bool {
 	isWanted := c.Shards.HasGuild(e.Guild) && discord.Intents(cp.Intents).Brings(e.Type, e.Guild != 0)
-	return isWanted && !b.WorkerHasFinished(e.Guild, e.Pos) && !b.IsRefused(e)
+	return isWanted && e.Type != EventRepair && !b.WorkerHasFinished(e.Guild, e.Pos) && !b.IsRefused(e)
 }
 
 // noticeAwaitedAnswers is called when a copy ceases to serve. The users who wait for its answers get the notice, unless

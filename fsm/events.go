@@ -227,6 +227,9 @@ func (b *Bot) wants(handlers handlerTable, event string) bool {
 	if _, ok := b.interests[event]; ok {
 		return true
 	}
+	if event == EventRepair { // a client with a session isn't sent it
+		return b.consumers.wants(event)
+	}
 	return b.clients.wants(event) || b.consumers.wants(event)
 }
 

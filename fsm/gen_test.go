@@ -6,6 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/events/deferral"
 )
@@ -197,6 +198,19 @@ func (g *gen) succession(b *Bot, sh *Shard) Command {
 		return &Succession{Bot: b.Name, Rev: g.near(b.SuccessionRev), Total: 2 * b.Layout, On: g.n("on", 0, 3) > 0}
 	}
 	switch {
+	case sh.AwaitsRepair && g.n("repair", 0, 2) == 0:
+		guild := discord.Snowflake(g.n("guild", 1, 3))
+		whole := fmt.Appendf(nil, `{"id":"%d","member_count":1}`, guild)
+		return &Repair{
+			Bot: b.Name, Shard: sh.Key, Epoch: g.near(sh.Epoch), Session: g.near(sh.Sessions), C: int64(g.near(uint64(sh.C))),
+			IsLast: g.n("last", 0, 1) == 0,
+			Guilds: []Correction{rapid.SampledFrom([]Correction{
+				{EventRepair, guild, cache.CountRepair(guild, 2)},
+				{discord.EventGuildCreate, guild, whole}, {discord.EventGuildDelete, guild, whole},
+			}).Draw(g.t, "correction")},
+		}
+	case g.n("count", 0, 9) == 0:
+		return &CountMembers{Bot: b.Name, Guilds: []MemberCount{{discord.Snowflake(g.n("guild", 1, 3)), int64(g.n("members", 1, 3))}}}
 	case !sh.Succession && sh.Owes > 0 && g.n("settle", 0, 2) == 0:
 		return &Settle{Bot: b.Name, Shard: sh.Key, Epoch: g.near(sh.Epoch), SID: sh.SID}
 	case b.Successor(sh.Key) == ShardKey{} || b.Next == 0 && g.n("off", 0, 3) == 0:
@@ -206,6 +220,7 @@ func (g *gen) succession(b *Bot, sh *Shard) Command {
 	c := &Succeed{
 		Bot: b.Name, Shard: sh.Key, To: b.Successor(sh.Key), Epoch: g.near(sh.Epoch), After: g.near(sh.Sessions), C: int64(g.near(uint64(sh.C))),
 		SID: fmt.Sprintf("s%d", g.sessions), URL: "u", S: int64(g.n("s", 1, 5)), Unsure: g.n("unsure", 0, 2) == 0,
+		AwaitsRepair: g.n("awaits repair", 0, 1) == 0,
 	}
 	owed := make(map[uint64]uint32)
 	for range g.n("owed", 0, 3) {

@@ -94,7 +94,12 @@ func samples() map[Kind]Command {
 			Bot: testBot, Shard: shard0, Epoch: 1, SID: "s1", Session: 5, Last: 6, Sum: Digest{Hi: 2, Lo: 3}, Size: 9,
 			At: 4, Data: []byte("ab"),
 		},
-		KindHoldBots: &HoldBots{Why: "a trial"},
+		KindRepair: &Repair{
+			Bot: testBot, Shard: shard0, Epoch: 1, Session: 2, C: 300, At: 1700000000000, IsLast: true,
+			Guilds: []Correction{{Type: EventRepair, Guild: 300, Raw: []byte(`{}`)}},
+		},
+		KindCountMembers: &CountMembers{Bot: testBot, At: 1700000000000, Guilds: []MemberCount{{Guild: 300, Members: 7}}},
+		KindHoldBots:     &HoldBots{Why: "a trial"},
 
 		KindOffer: &Offer{ConsumerRef: theWorker, Running: true, Copy: Copy{
 			ID: 300, Node: joe, Supervisor: 7, Where: "joe", WantsStandby: true, Exclusive: true,
@@ -246,6 +251,7 @@ func TestGoldenAdditions(t *testing.T) {
 		&Ack{ConsumerRef: theWorker, ID: 7, Runs: Runs{Ended: 300, Failed: 2}},
 		&ReportUse{ConsumerRef: theWorker, ID: 7, Version: 2, Until: 9, Left: 300},
 		&ReportErrors{Bot: testBot, Groups: ErrorList{{ID: "a"}, {ByRelease: []ReleaseUsers{{300, DistinctOf(7), 9}}}}},
+		&Succeed{Bot: testBot, Shard: shard0, To: shard0, SID: "s2", AwaitsRepair: true},
 	} {
 		b := Encode(300, cmd)
 		if _, back, err := Decode(b); err != nil || !reflect.DeepEqual(cmd, back) {

@@ -103,7 +103,7 @@ func (b *Bot) Successor(k ShardKey) ShardKey {
 	switch {
 	case sh == nil || sh.Parked:
 		return ShardKey{}
-	case sh.Succession:
+	case sh.IsRenewing():
 		return k
 	case b.Next != 0 && k.Layout == b.Layout:
 		for i := k.Index; i < b.Next; i += b.Layout {

@@ -24,6 +24,7 @@ func TestGuards(t *testing.T) {
 		"cluster": clusterCases(), "bot": botCases(), "shard": shardCases(), "permit": permitCases(),
 		"events": eventCases(), "entry": entryCases(), "kv": kvCases(), "chore": choreCases(), "manual": manualCases(), "trust": trustCases(),
 		"admin token": adminTokenCases(), "bot token": botTokenCases(), "succession": successionCases(),
+		"repair":   repairCases(),
 		"fragment": fragmentCases(),
 		"removal":  removalCases(),
 	} {

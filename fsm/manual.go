@@ -51,6 +51,7 @@ func (c *Disconnect) apply(s *State) Result {
 	sh.Parked = true
 	sh.Planned = false
 	sh.Succession = false
+	sh.AwaitsRepair = false
 	return sh.ok()
 }
 

@@ -90,6 +90,9 @@ var rulesOf = map[Kind]uint64{
 	KindAgeSavedFiles: RulesSavedFiles,
 	KindNoteBackup:    RulesBackupFacts,
 
+	KindRepair:       rulesRepair,
+	KindCountMembers: rulesRepair,
+
 	KindErase:        rulesErasure,
 	KindErased:       rulesErasure,
 	KindExpireEvents: rulesErasure,
@@ -235,6 +238,7 @@ const (
 
 	rulesImplied     = 12 // the cache makes the changes that an event implies, and for which Discord sends no event
 	rulesWholeBefore = 12 // an entry's old object has its guild's id, and the old emojis and stickers are kept too
+	rulesRepair      = 12 // a successor's guilds repair the cache, and the numbers of members are renewed
 )
 
 // OldestHeldRules are the oldest rules at which an operator can keep a cluster with --hold-rules. Under these rules and

@@ -185,6 +185,7 @@ func (c *Ready) apply(s *State) Result {
 	sh.Planned = false
 	sh.Sessions++
 	sh.Succession = false
+	sh.AwaitsRepair = false
 	sh.setOwed(nil)
 	b.noteApplication(c.Raw)
 	missing := b.cache.MissingGuilds(int(sh.Key.Index), int(sh.Key.Layout), c.Raw)

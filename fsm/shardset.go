@@ -96,6 +96,7 @@ func (b *Bot) changeShards(s *State, setting string) (why string) {
 			sh.URL = ""
 			sh.Planned = false
 			sh.Succession = false
+			sh.AwaitsRepair = false
 			sh.setOwed(nil)
 		}
 	}

@@ -80,6 +80,9 @@ type Shard struct {
 	// Succession means that a new session is to replace the session SID. The owner may start the new session while the
 	// present one still runs.
 	Succession bool
+	// AwaitsRepair means that the session has taken over, and hasn't repaired the cache yet: see Repair. An owner that
+	// lacks the session's guilds starts another session, as for Succession.
+	AwaitsRepair bool
 	// Owes counts the events that SID has yet to deliver and that an earlier session has already delivered.
 	Owes uint64
 	// WorkedAt is the node on which the session has last worked, if that isn't the owner: see AwaitsResume.

@@ -109,6 +109,8 @@ type Succeed struct {
 	// Unsure says that the two sessions never agreed: events may be missing, or come twice.
 	Unsure bool
 	Owed   []Owed // sorted by Fingerprint
+	// AwaitsRepair becomes that of the shard To. It is encoded only if it is set.
+	AwaitsRepair bool
 }
 
 // Owed counts the events with one fingerprint that are already applied and that a session has yet to deliver.
@@ -134,6 +136,9 @@ func (c *Succeed) encode(w *writer) {
 	w.int(c.At)
 	w.bool(c.Unsure)
 	encodeOwed(w, c.Owed)
+	if c.AwaitsRepair {
+		w.bool(true)
+	}
 }
 
 func (c *Succeed) decode(r *reader) {
@@ -150,6 +155,9 @@ func (c *Succeed) decode(r *reader) {
 	c.At = r.int()
 	c.Unsure = r.bool()
 	c.Owed = decodeOwed(r)
+	if len(r.b) > 0 {
+		c.AwaitsRepair = r.bool()
+	}
 }
 
 func (c *Succeed) apply(s *State) Result {
@@ -183,6 +191,9 @@ func (c *Succeed) apply(s *State) Result {
 	return sh.ok()
 }
 
+// IsRenewing reports whether a succession of the shard is announced, or isn't complete yet.
+func (sh *Shard) IsRenewing() bool { return sh.Succession || sh.AwaitsRepair }
+
 // begin makes a session the shard's.
 func (sh *Shard) begin(c *Succeed) {
 	sh.SID = c.SID
@@ -192,6 +203,7 @@ func (sh *Shard) begin(c *Succeed) {
 	sh.Planned = false
 	sh.Sessions++
 	sh.Succession = false
+	sh.AwaitsRepair = c.AwaitsRepair
 	sh.setOwed(c.Owed)
 }
 
@@ -308,6 +320,22 @@ func (s *State) anySuccession() bool {
 	return false
 }
 
+// The bits in which a snapshot has a shard's fields. Before rulesRepair, the byte was Succession as a boolean.
+const (
+	flagSuccession = 1 << iota
+	flagAwaitsRepair
+)
+
+func (sh *Shard) successionFlags() (flags byte) {
+	if sh.Succession {
+		flags |= flagSuccession
+	}
+	if sh.AwaitsRepair {
+		flags |= flagAwaitsRepair
+	}
+	return flags
+}
+
 func (s *State) encodeSuccessions(w *writer) {
 	for _, name := range s.BotNames() {
 		b := s.bots[name]
@@ -319,14 +347,14 @@ func (s *State) encodeSuccessions(w *writer) {
 		w.uint(uint64(b.Next))
 		var busy []*Shard
 		for _, sh := range b.sortedShards() {
-			if sh.Succession || sh.Owes > 0 {
+			if sh.IsRenewing() || sh.Owes > 0 {
 				busy = append(busy, sh)
 			}
 		}
 		w.uint(uint64(len(busy)))
 		for _, sh := range busy {
 			w.shard(sh.Key)
-			w.bool(sh.Succession)
+			w.byte(sh.successionFlags())
 			encodeOwed(w, Owing(sh.owed))
 		}
 	}
@@ -347,7 +375,9 @@ func (s *State) decodeSuccessions(r *reader) {
 				r.fail("a saved shard session renewal refers to an unknown shard")
 				return
 			}
-			sh.Succession = r.bool()
+			flags := r.byte()
+			sh.Succession = flags&flagSuccession != 0
+			sh.AwaitsRepair = flags&flagAwaitsRepair != 0
 			sh.setOwed(decodeOwed(r))
 		}
 	}

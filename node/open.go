@@ -156,6 +156,7 @@ func (n *Node) runOptions(b *Bot) *shard.BotOptions {
 	own := n.bots.Bot(b.Name)
 	return &shard.BotOptions{
 		Name: b.Name, Token: own.TokenNow, GatewayURL: own.GatewayURL, Warm: own.Warm, Denied: own.Denied,
+		MemberCounts: own.MemberCounts,
 		Info: func(ctx context.Context) (shard.GatewayInfo, error) {
 			awaitInterests(ctx, n.Replica, b.Name)
 			return own.Info(ctx)

@@ -32,7 +32,7 @@ func (f *filter) passes(e *fsm.Entry) bool {
 	switch e.Type {
 	case discord.EventReady, discord.EventResumed:
 		return false // these belong to the bot's own sessions
-	case fsm.EventTick, fsm.EventTimer:
+	case fsm.EventTick, fsm.EventTimer, fsm.EventRepair:
 		return false
 	case discord.EventGuildMembersChunk, discord.EventRateLimited:
 		return false // see protocol.ForRequester

@@ -9,6 +9,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/diagnostics/logthrottle"
@@ -117,6 +118,11 @@ func (m *Manager) Start() {
 	m.wg.Go(m.watchSilence)
 	m.wg.Go(m.watchBacklog)
 	m.wg.Go(m.keepSpares)
+	for _, bot := range m.bots {
+		if bot.MemberCounts != nil {
+			m.wg.Go(func() { m.keepMemberCounts(bot) })
+		}
+	}
 	m.wg.Go(func() { m.stories.run(m.ctx) })
 	m.started.Store(true)
 	m.Restored(0)
@@ -247,11 +253,22 @@ func (m *Manager) view(ref fsm.ShardRef) (v protocol.View) {
 			Announced: b.SuccessionRev, Begun: sh.Intents, Owes: sh.Owes, Retired: b.Retired(sh.Key),
 			NoSuccessors: !s.Allows(fsm.KindSuccession), Audience: s.Audience(b, &sh), AwaitsResume: sh.AwaitsResume(),
 			Delay: time.Duration(s.EventDelayMS(b)) * time.Millisecond, Guesses: b.Config.EventDelayMS == nil,
-			MovesAreRefused: b.RefusedMoves.At != "",
+			MovesAreRefused: b.RefusedMoves.At != "", Repairs: s.Allows(fsm.KindRepair), AwaitsRepair: sh.AwaitsRepair,
 		}
 		v.Permit, v.HasPermit = b.Permit(v.Key)
 	})
 	return v
+}
+
+// frozenCache returns a bot's cache as this node has applied it. That of a removed bot is empty.
+func (m *Manager) frozenCache(bot string) *cache.Cache {
+	frozen := cache.New(cache.Policies{})
+	m.o.Machine.View(func(_ uint64, s *fsm.State) {
+		if b := s.Bot(bot); b != nil {
+			frozen = b.Cache().Freeze()
+		}
+	})
+	return frozen
 }
 
 // Killed records the confirmed death of a node's process.

@@ -82,6 +82,11 @@ type BotOptions struct {
 	Info func(ctx context.Context) (GatewayInfo, error)
 	// Denied, if set, asks Discord which privileged intents the bot's application may not have.
 	Denied func(ctx context.Context) (discord.Intents, error)
+	// MemberCounts, if set, asks Discord for the numbers of members of some guilds whose ids are above after. next is
+	// the value of after for the following page, or 0 if there is none.
+	MemberCounts func(
+		ctx context.Context, after discord.Snowflake,
+	) (page []fsm.MemberCount, next discord.Snowflake, err error)
 	// Compression of gateway connections.
 	Compression gateway.Compression
 	// Dial replaces the TCP dial of gateway connections if it is set.

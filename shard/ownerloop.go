@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/fsm"
@@ -98,6 +99,7 @@ func newOwnerLoop(m *Manager, bot *BotOptions, ref fsm.ShardRef) *ownerLoop {
 		log: m.log.With(zap.String("bot", ref.Bot), zap.Uint32("shard", ref.Shard.Index)),
 		owner: &protocol.Owner{
 			Bot: ref.Bot, Shard: ref.Shard, Self: m.o.Self, Timing: m.o.Timing, Rand: rand.Float64,
+			Cached: func() *cache.Cache { return m.frozenCache(ref.Bot) },
 		},
 		events:  make(chan protocol.Input, 1024),
 		mail:    newMailbox[protocol.Input](),

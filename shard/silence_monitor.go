@@ -159,7 +159,7 @@ func (m *Manager) renewSession(ref fsm.ShardRef) {
 		if b == nil || !s.Allows(fsm.KindSuccession) {
 			return
 		}
-		replacing := b.Next != 0 || slices.ContainsFunc(b.Shards(), func(sh fsm.Shard) bool { return sh.Succession })
+		replacing := b.Next != 0 || slices.ContainsFunc(b.Shards(), func(sh fsm.Shard) bool { return sh.IsRenewing() })
 		if replacing || b.Budget.Remaining <= b.Config.IdentifyReserve {
 			return
 		}

@@ -36,7 +36,7 @@ func (s *stories) arrived(intakes []fsm.Intake) {
 	defer s.mu.Unlock()
 	for i := range intakes {
 		in := &intakes[i]
-		if in.Shard.Owner != s.o.Self {
+		if in.Shard.Owner != s.o.Self || in.Type == fsm.EventRepair {
 			continue
 		}
 		intents := discord.Intents(in.Shard.Intents)

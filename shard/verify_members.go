@@ -36,6 +36,7 @@ type verifier struct {
 	nextScan time.Time           // time of the next scan
 	asked    discord.Snowflake   // the guild whose list is awaited, 0 for none
 	until    time.Time           // deadline for that list
+	online   onlineMembers       // has its turn when no list is to be asked for
 }
 
 // verifyMembers runs a connection's verifier until ctx or the connection ends.
@@ -76,10 +77,25 @@ func (v *verifier) step(ctx context.Context, now time.Time) error {
 		v.queue = v.queue[1:]
 	}
 	if v.asked == 0 {
-		return nil
+		return v.askForOnlineMembers(ctx, now)
 	}
 	v.loop.log.Debug("checking a guild's cached members against Discord", zap.Stringer("guild", v.asked))
 	return v.conn.Send(ctx, discord.OpRequestGuildMembers, memberListRequest(v.asked))
+}
+
+// askForOnlineMembers requests some members who are online and not cached, if there are any.
+func (v *verifier) askForOnlineMembers(ctx context.Context, now time.Time) error {
+	var request []byte
+	ref := v.loop.ref
+	v.loop.m.o.Machine.View(func(_ uint64, s *fsm.State) {
+		if b := s.Bot(ref.Bot); b != nil {
+			request = v.online.nextRequest(b, ref.Shard, now)
+		}
+	})
+	if request == nil {
+		return nil
+	}
+	return v.conn.Send(ctx, discord.OpRequestGuildMembers, request)
 }
 
 // memberListRequest is an op 8 for all members of a guild. Its nonce, at most 32 bytes, is unique, so that the chunks

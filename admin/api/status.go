@@ -225,7 +225,8 @@ type Shard struct {
 	Paused bool `json:"paused,omitempty"`
 	// NextTryMS is the time in milliseconds until the next connection attempt, if the shard is waiting to reconnect.
 	NextTryMS int64 `json:"next_try_ms,omitempty"`
-	// Succeeding is set while a new session prepares to take over; the current one runs until then.
+	// Succeeding is set while a new session prepares to take over; the current one runs until then. It stays
+	// set until the new session has repaired the cache.
 	Succeeding bool `json:"succeeding,omitempty"`
 	// Lacks lists the kinds of events that this shard no longer gets, although other shards still get them.
 	Lacks []string `json:"lacks,omitempty"`

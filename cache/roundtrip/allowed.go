@@ -32,7 +32,7 @@ var allowed = []addition{
 	{from: Updated, fields: []string{
 		"guild_id", "max_presences", "widget_channel_id", "widget_enabled", "channels[].nsfw",
 		"channels[].voice_start_time", "guild_scheduled_events[].creator", "members[].unusual_dm_activity_until",
-		"threads[].member.id", "threads[].member.user_id", "voice_states[].discoverable",
+		"soundboard_sounds[].user", "voice_states[].discoverable",
 	}},
 }
 

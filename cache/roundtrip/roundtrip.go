@@ -24,11 +24,7 @@ type Difference struct {
 }
 
 // NewCache returns an empty cache that keeps all parts of a guild, under the newest rules.
-func NewCache() *cache.Cache {
-	c := cache.New(cache.GuildPolicies())
-	c.Follow(cache.NewestEffects())
-	return c
-}
+func NewCache() *cache.Cache { return cache.NewFresh(cache.GuildPolicies()) }
 
 // Rebuild returns a cached guild's GUILD_CREATE with all that the cache has of it.
 func Rebuild(c *cache.Cache, guild discord.Snowflake) []byte {

@@ -52,6 +52,7 @@ var checks = []check{
 	{"late_answer", (*checker).answerLate, "users may get no answer to a deferred command"},
 	{"follow_up", (*checker).followUp, "a private answer to a deferred command may be lost, or be public"},
 	{"follow_up_cause", (*checker).readFollowUpCause, "the buttons of a late answer may not work"},
+	{"guilds", (*checker).rebuildGuilds, "after a restart, a bot gets other guilds than it would from Discord"},
 	{"sequence", (*checker).compareNumbers, "botnode drops an event whose number doesn't rise, as a repeat"},
 	{"rate_limits", (*checker).countLimited, "replies may be late; is another program using this token?"},
 }

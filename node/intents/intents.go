@@ -61,16 +61,24 @@ func (f *Follower) Add(ctx context.Context, want discord.Intents, caches map[str
 	if denied := f.denied(ctx, missing); denied != 0 {
 		return refusal(denied)
 	}
+	hadPresences := f.cachesPresences()
 	added, err := f.configure(ctx, want, caches, missing != 0 && f.gatewayRefuses(ctx))
 	if err != nil {
 		return err
 	}
 	refused, err := f.await(ctx, want)
-	if refused == 0 {
-		return err
+	if refused != 0 {
+		f.remember(refused)
+		return errors.Join(refusal(refused), f.withdraw(ctx, added))
 	}
-	f.remember(refused)
-	return errors.Join(refusal(refused), f.withdraw(ctx, added))
+	lacksPresences := !hadPresences && f.cachesPresences() && !missing.Has(discord.IntentGuildPresences)
+	if err == nil && lacksPresences {
+		err = f.renewForPresences(ctx)
+	}
+	if err == nil && (missing != 0 || lacksPresences) {
+		f.awaitRepairs(ctx)
+	}
+	return err
 }
 
 // missing returns the intents of want that the configuration or a session of the bot lacks. Before the bot has shards,

@@ -53,19 +53,21 @@ func (o *Ops) RenewShard(ctx context.Context, bot string, index int) (api.Shard,
 // refusalEvery is how often an owner is asked whether Discord refuses the new session.
 const refusalEvery = time.Second
 
-// awaitSession waits until a shard's session count exceeds sessions, or Discord refuses the new
-// session.
+// awaitSession waits until a shard's session count exceeds sessions and the new session has repaired the cache, or
+// Discord refuses the new session.
 func (o *Ops) awaitSession(ctx context.Context, bot string, key fsm.ShardKey, sessions uint64) {
 	for ctx.Err() == nil {
 		var sh record
+		var isRenewed bool
 		look, cancel := context.WithTimeout(ctx, refusalEvery)
 		_ = pause.Until(look, func() bool { // on timeout, ask the owner
 			sh, _ = o.shardOf(bot, int(key.Index)) // the shard existed a moment ago
-			return sh.Sessions > sessions
+			isRenewed = sh.Sessions > sessions && !sh.AwaitsRepair
+			return isRenewed
 		})
 		cancel()
 		rep, _ := status.OwnerReport(o.Node.Reports(ctx), sh.Owner.ID, bot, key)
-		if rep.Fatal != "" || rep.Refused != "" || sh.Sessions > sessions {
+		if rep.Fatal != "" || rep.Refused != "" || isRenewed {
 			return
 		}
 	}

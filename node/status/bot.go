@@ -41,7 +41,7 @@ func Bot(b *fsm.Bot, reports map[string]Report, s *fsm.State) (api.Bot, []api.Sh
 			Bot: b.Name, ID: int(sh.Key.Index), Total: int(sh.Key.Layout), Owner: sh.Owner.ID, Epoch: sh.Epoch,
 			Seq: sh.C, SessionID: sh.SID, Guilds: b.Cache().GuildsSeenBy(int(sh.Key.Index), int(sh.Key.Layout)),
 			Unacked: sh.PendingCount(), State: "connecting", Pin: sh.Pin,
-			Succeeding: sh.Succession,
+			Succeeding: sh.IsRenewing(),
 		}
 		bot.Fullest = max(bot.Fullest, out.Guilds)
 		if sh.SID != "" && sh.Intents != b.Config.Intents {

@@ -21,8 +21,8 @@ func (l *Leader) planSessions(now Time, s *fsm.State, b *fsm.Bot, live map[strin
 			continue // an operator has disconnected the shard, and its session may be in use elsewhere
 		}
 		awaitsSession := sh.SID == "" && !sh.Owner.None()
-		// Planned means that the shard's session was ended on purpose, and Succession that a successor is announced.
-		if sh.Planned || sh.Succession || awaitsSession {
+		// Planned means that the shard's session was ended on purpose.
+		if sh.Planned || sh.IsRenewing() || awaitsSession {
 			return // let this shard finish first
 		}
 		outdated := sh.SID != "" && sh.Intents != b.Config.Intents

@@ -3,6 +3,7 @@ package protocol
 import (
 	"time"
 
+	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/fsm"
 )
 
@@ -44,6 +45,10 @@ type View struct {
 	// NoSuccessors says that the cluster's rules are too old for successors. The leader then ends a session that lacks
 	// a configured intent.
 	NoSuccessors bool
+	// Repairs says that the cluster's rules let a successor's guilds repair the cache.
+	Repairs bool
+	// AwaitsRepair says that the session has taken over, and hasn't repaired the cache yet.
+	AwaitsRepair bool
 	// Delay is how long an event may wait for others, in whole milliseconds; 0 for not at all.
 	Delay    time.Duration
 	Audience fsm.Audience
@@ -103,6 +108,9 @@ type Owner struct {
 	Timing Timing
 	// Rand returns a number in [0,1), for jitter.
 	Rand func() float64
+	// Cached returns a frozen copy of the bot's cache, as this node has applied it. It is called only if View.Repairs
+	// is set.
+	Cached func() *cache.Cache
 
 	view          View
 	freshUntil    Time // until when this node may act
@@ -125,6 +133,7 @@ type Owner struct {
 	inflight         *proposal       // the proposal in flight
 	permitRelease    *proposal       // the ReleasePermit in flight
 	next             successor       // the session that is to replace the shard's
+	repair           *repair         // the repair by the session that has replaced it, or nil
 	settleProposedAt Time            // when Settle was last proposed
 	asks             []permitRequest // the recent requests for a permit
 	askSeq           uint64          // the number of the newest request
@@ -155,6 +164,8 @@ type bufEvent struct {
 	at   int64 // when it was read, in Unix milliseconds
 	due  Time  // when it is to be proposed; 0 for at once
 	jump bool  // sequence numbers before it were skipped, so events may be missing
+	// isInitialGuild marks the place of a guild that a successor has begun with.
+	isInitialGuild bool
 }
 
 // size estimates the event's bytes in a batch.
@@ -224,6 +235,7 @@ func (o *Owner) emit(a Action) { o.out = append(o.out, a) }
 func (o *Owner) decide(now Time) {
 	o.promoteSuccessor(now)
 	o.fence(now)
+	o.dropObsoleteRepair()
 	o.checkHandshakeTimeout(now)
 	o.releaseUsedPermit()
 	o.retryProposals(now)
@@ -237,7 +249,8 @@ func (o *Owner) decide(now Time) {
 		if !o.backlogFull {
 			o.proposeSucceed(now)
 			o.settle(now)
-			if now >= o.waitsUntil() {
+			o.proposeRepair(now)
+			if now >= o.waitsUntil() && !o.repair.holdsEvents() {
 				o.proposeEvents(o.conn.sid, o.conn.epoch)
 			}
 		}

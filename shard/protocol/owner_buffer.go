@@ -22,6 +22,7 @@ func (o *Owner) trim(c int64) {
 	for i < len(o.buf) && o.buf[i].S <= c {
 		i++
 	}
+	o.repair.follow(o.buf[:i])
 	o.discard(i)
 	if o.inflight.events() != nil && o.inflight.lastSeq <= c {
 		o.inflight = nil

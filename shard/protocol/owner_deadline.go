@@ -31,7 +31,7 @@ func (o *Owner) Deadline(now Time) (Time, bool) {
 			sooner(c.since + o.Timing.Late)
 		}
 	}
-	for _, deadline := range []func() (Time, bool){o.successorAt, o.settleAt} {
+	for _, deadline := range []func() (Time, bool){o.successorAt, o.settleAt, o.repairAt} {
 		if at, waits := deadline(); waits {
 			sooner(at)
 		}

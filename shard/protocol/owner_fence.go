@@ -75,6 +75,7 @@ func (o *Owner) reset() {
 	o.conn = conn{}
 	o.buf = nil
 	o.bufBytes = 0
+	o.repair.compareAgain()
 	if o.inflight != nil {
 		switch o.inflight.cmd.(type) {
 		case *fsm.Lost, *fsm.Succeed:

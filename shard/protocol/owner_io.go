@@ -376,7 +376,7 @@ func (in Answered) step(o *Owner, now Time) {
 		o.permitRelease.scheduleRetry(now + o.Timing.Ask)
 	case o.inflight != nil && in.ID == o.inflight.id:
 		switch {
-		case in.TooLarge && o.skipOversized():
+		case in.TooLarge && (o.skipOversized() || o.skipOversizedRepair()):
 			return
 		case in.TooLarge:
 			o.inflight.scheduleRetry(now + largeRetry)
@@ -398,8 +398,12 @@ func (f *proposal) scheduleRetry(at Time) {
 func (o *Owner) handleResult(now Time, r fsm.Result) {
 	f := o.inflight
 	o.inflight = nil
-	if _, ok := f.cmd.(*fsm.Succeed); ok {
+	switch cmd := f.cmd.(type) {
+	case *fsm.Succeed:
 		o.handleSucceedResult(now, f, r)
+		return
+	case *fsm.Repair:
+		o.handleRepairResult(now, cmd, r.Code)
 		return
 	}
 	switch r.Code {

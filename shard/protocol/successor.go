@@ -40,7 +40,8 @@ type successor struct {
 	probe           catchUpProbe               // the catch-up of both connections
 	buf             []bufEvent                 // the new session's events, from the first that may be needed
 	bytes           int
-	proposed        bool // Succeed was proposed: the session may be the shard's by now
+	repair          *repair // has the new session's guilds; nil if they are discarded
+	proposed        bool    // Succeed was proposed: the session may be the shard's by now
 	failures        int
 	retryAt         Time
 }
@@ -64,10 +65,11 @@ const (
 	maxSuccessor = 64 << 20
 )
 
-// successorWanted reports whether a successor is announced, and this node may start it.
+// successorWanted reports whether a successor is announced, and this node may start it. A repair that is
+// under way comes first.
 func (o *Owner) successorWanted() bool {
 	v := &o.view
-	return v.Successor != fsm.ShardKey{} && v.SID != "" && o.Mine() && !o.backlogFull
+	return v.Successor != fsm.ShardKey{} && o.repair == nil && v.SID != "" && o.Mine() && !o.backlogFull
 }
 
 // successorIsGapless reports whether the successor can replace a session that Discord has ended, without a gap.
@@ -221,6 +223,7 @@ func (o *Owner) successorReady(now Time, in *ReadyRead) {
 	n.lastEventAt = in.At
 	n.oldSeqAtStart = o.conn.lastSeq
 	n.overlap.Begun(now, in.S)
+	n.repair = o.beginRepair(in)
 	n.awaitedGuilds = make(map[discord.Snowflake]bool)
 	_ = jsonscan.Elements(jsonscan.Get(in.Raw, "guilds"), func(g []byte) bool {
 		n.awaitedGuilds[discord.Snowflake(jsonscan.ID(jsonscan.Get(g, "id")))] = true
@@ -244,7 +247,7 @@ func (o *Owner) successorRead(now Time, in *EventRead) {
 	n.lastSeq = in.Event.S
 	n.lastEventAt = in.At
 	if n.overlap != nil {
-		n.recordNew(now, &ev.Event)
+		n.recordNew(now, &ev)
 	}
 	n.buf = append(n.buf, ev)
 	n.bytes += ev.size()
@@ -254,12 +257,14 @@ func (o *Owner) successorRead(now Time, in *EventRead) {
 }
 
 // recordNew enters an event of the new session into the comparison.
-func (n *successor) recordNew(now Time, e *fsm.Event) {
+func (n *successor) recordNew(now Time, ev *bufEvent) {
+	e := &ev.Event
 	switch {
 	case n.takeInitialGuild(e):
 		n.overlap.Loading(now, n.loading())
-		// The caches have the guild already. So keep only the guild's id, in an event that fills this place in the
-		// sequence.
+		n.repair.apply(e)
+		// The guild itself isn't committed. So keep only its id, in an event that fills this place in the sequence.
+		ev.isInitialGuild = true
 		e.Raw = []byte(`{"id":"` + e.Guild.String() + `"}`)
 		e.Slices = nil
 		n.overlap.Own(e.S, e.Fingerprint()) // the event belongs to the start of the new session
@@ -398,6 +403,7 @@ func (n *successor) discardThrough(s int64) {
 	for ; i < len(n.buf) && n.buf[i].S <= s; i++ {
 		n.bytes -= n.buf[i].size()
 	}
+	n.repair.follow(n.buf[:i])
 	if i > 0 {
 		left := copy(n.buf, n.buf[i:])
 		clear(n.buf[left:])
@@ -440,10 +446,14 @@ func (o *Owner) proposeSucceed(now Time) {
 	n.overlap = nil
 	n.awaitedGuilds = nil
 	n.proposed = true
+	// A new shard's session is another Owner's, which can't have the guilds. If they show more than the old session's
+	// did, that shard gets a succession of its own.
+	showsMore := o.view.Repairs && n.intents&^n.oldIntents != 0
 	o.inflight = o.propose(&fsm.Succeed{
 		Bot: o.Bot, Shard: o.Shard, To: n.to, Epoch: o.view.Epoch, After: o.view.Sessions, C: o.committed(),
 		SID: n.sid, URL: n.url, S: cut.From, Intents: n.intents, At: n.lastEventAt,
 		Unsure: !sure, Owed: fsm.Owing(cut.Owed), // Owed: applied events that the new session has yet to repeat
+		AwaitsRepair: n.repair != nil || showsMore,
 	})
 }
 
@@ -476,6 +486,7 @@ func (o *Owner) promoteSuccessor(now Time) {
 	o.conn = n.conn
 	o.buf = n.buf
 	o.bufBytes = n.bytes
+	o.repair = n.repair
 	o.inflight = nil
 	o.conn.since = now
 	o.bufDueAt = 0

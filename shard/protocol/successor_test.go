@@ -269,7 +269,7 @@ func TestSuccessorComparesEntitlements(t *testing.T) {
 	b.o.next.recordOld(b.now, fsm.ShardKey{Layout: ownerShard.Layout}, &e)
 	b.o.next.overlap.Committed(12)
 	e.S = 3
-	b.o.next.recordNew(b.now, &e)
+	b.o.next.recordNew(b.now, &bufEvent{Event: e})
 	if cut := b.o.next.overlap.Cut(b.now); cut.From != 3 {
 		t.Errorf("the new session brings it once more: %+v", cut)
 	}

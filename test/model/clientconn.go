@@ -341,7 +341,7 @@ func (s *Sim) slowness() Time {
 func (x *clientConn) passes(e *fsm.Entry) bool {
 	c := x.c
 	return e.Type != discord.EventReady && e.Type != discord.EventResumed &&
-		e.Type != fsm.EventTick && e.Type != fsm.EventTimer &&
+		e.Type != fsm.EventTick && e.Type != fsm.EventTimer && e.Type != fsm.EventRepair &&
 		discord.ShardOf(e.Guild, c.n) == c.i && c.intents.Brings(e.Type, e.Guild != 0)
 }
 

@@ -213,6 +213,8 @@ func subject(c fsm.Command) (k fsm.ShardKey, pos uint64, ok bool) {
 		return c.Shard, 0, true
 	case *fsm.Succeed:
 		return c.Shard, 0, true
+	case *fsm.Repair:
+		return c.Shard, 0, true
 	case *fsm.Permit:
 		return c.Shard, 0, true
 	case *fsm.Disconnect:
@@ -293,6 +295,9 @@ func (o *oracle) judge(c command, pre, post observation) {
 	case *fsm.Succeed:
 		o.judgeAuthority(c, cmd.Epoch, pre)
 		o.judgeSucceed(cmd, pre, post)
+	case *fsm.Repair:
+		o.judgeAuthority(c, cmd.Epoch, pre)
+		o.judgeRepair(pre)
 	case *fsm.OpenClient:
 		o.judgeOpen(cmd, pre)
 	case *fsm.Permit:

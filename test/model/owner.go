@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/shard/protocol"
 )
@@ -27,11 +28,17 @@ func (n *node) shardView(k int) (v protocol.View, ok bool) {
 			ConfigRev: b.ConfigRev, Intents: b.Config.Intents, API: b.Config.API,
 			Successor: b.Successor(sh.Key), Announced: b.SuccessionRev,
 			Begun: sh.Intents, Owes: sh.Owes, Retired: b.Retired(sh.Key),
-			Delay: n.s.knobs.Delay,
+			Delay: n.s.knobs.Delay, Repairs: s.Allows(fsm.KindRepair), AwaitsRepair: sh.AwaitsRepair,
 		}
 		v.Permit, v.HasPermit = b.Permit(v.Key)
 	})
 	return v, ok
+}
+
+// frozenCache is the cache that an owner compares with a successor's guilds.
+func (n *node) frozenCache() (frozen *cache.Cache) {
+	n.view(func(_ *fsm.State, b *fsm.Bot) { frozen = b.Cache().Freeze() })
+	return frozen
 }
 
 // dialOrphans connects early for the shards of a dead process.

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"bytes"
 	"slices"
 	"time"
 
@@ -122,6 +123,19 @@ func (d *discordSim) pickGuild(k int) discord.Snowflake {
 func (s *Sim) has(k int, g discord.Snowflake) bool {
 	key := s.key(k)
 	return discord.ShardOf(g, int(key.Layout)) == int(key.Index)
+}
+
+// judgeRepair checks that a repair tells the handlers only the truth about the guilds that the bot is in. The session's
+// READY has that truth, since no event of the model changes it.
+func (o *oracle) judgeRepair(pre observation) {
+	ready := o.s.discord.sessions[pre.sh.SID].stream[0].Raw
+	for _, e := range o.changes.Added {
+		isInGuild := bytes.Contains(ready, []byte(`"`+e.Guild.String()+`"`))
+		if isInGuild != (e.Type == discord.EventGuildCreate) {
+			o.s.fail("I1", "a repair makes a %s of guild %d, although READY is %s", e.Type, e.Guild, ready)
+		}
+		o.commit(commit{k: pre.sh.Key, sid: pre.sh.SID, s: e.S, event: e.Type, guild: e.Guild})
+	}
 }
 
 // guildsOf returns the guilds of a shard, which may be a shard that only exists after resharding.

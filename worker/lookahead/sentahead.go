@@ -54,7 +54,7 @@ func (a *SentAhead) Reach(pos uint64) (wasSent bool) {
 func (a *SentAhead) UndoneBy(older *fsm.Entry) (again []*fsm.Entry) {
 	var isReplaced func(kind) bool
 	switch older.Type {
-	case discord.EventGuildCreate:
+	case discord.EventGuildCreate, fsm.EventRepair:
 		isReplaced = kind.isPartOfGuild
 	case discord.EventGuildUpdate:
 		isReplaced = func(k kind) bool { return k == role || k == emojis || k == stickers }

@@ -53,9 +53,14 @@ func (c *connections) ofShard(shard int) *Stream {
 // has reports whether a connection is still the one of its shard.
 func (c *connections) has(s *Stream) bool { return c.ofShard(s.shard) == s }
 
+// ofGuild returns the connection of a guild's shard, or nil.
+func (c *connections) ofGuild(guild discord.Snowflake) *Stream {
+	return c.ofShard(discord.ShardOf(guild, c.shards))
+}
+
 // forEvent returns the connection that gets an event, or nil if none wants it.
 func (c *connections) forEvent(e *fsm.Entry) *Stream {
-	if s := c.ofShard(discord.ShardOf(e.Guild, c.shards)); s != nil && s.wants(e) {
+	if s := c.ofGuild(e.Guild); s != nil && s.wants(e) {
 		return s
 	}
 	return nil

@@ -133,6 +133,12 @@ func (d *delivery) takeWithAddon(v *view, entry *fsm.Entry) bool {
 	if !d.mayTake(v, entry.Pos) {
 		return false
 	}
+	if entry.Type == fsm.EventRepair {
+		if stream := d.connections.ofGuild(entry.Guild); stream != nil {
+			stream.pushRepair(entry)
+		}
+		return true
+	}
 	stream := d.connections.forEvent(entry)
 	if stream == nil {
 		return true

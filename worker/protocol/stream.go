@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/events/jsonscan"
@@ -165,6 +166,18 @@ func (s *Stream) pushMuted(e *fsm.Entry) {
 	} else if s.ahead.Reach(e.Pos) { // it has been erased since
 		s.order(orders{Drop: []uint64{e.Pos}})
 	}
+}
+
+// pushRepair queues the events by which the library corrects its cache. They are muted: the changes may be months old,
+// and a bot by itself would have learned of them from a GUILD_CREATE, without its listeners.
+func (s *Stream) pushRepair(repair *fsm.Entry) {
+	for name, d := range cache.RepairEvents(repair.Raw) {
+		e := &fsm.Entry{Pos: repair.Pos, Shard: repair.Shard, Type: name, Guild: repair.Guild, Raw: d}
+		if s.wants(e) {
+			s.push(Item{Entry: e, Tag: mutedTag})
+		}
+	}
+	s.repeatChangesUndoneBy(repair)
 }
 
 // pushAhead queues a change before its turn. Its listeners wait for pushEvent.

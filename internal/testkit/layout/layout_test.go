@@ -57,13 +57,13 @@ var pure = []string{"time", "math/rand", "os", "net", "log", "go.uber.org/zap", 
 
 // closed packages import, of this module, nothing but what is listed here.
 var closed = map[string][]string{
-	"cache":          {"discord", "internal"},
+	"cache":          {"cache", "discord", "internal"},
 	"fsm":            {"cache", "discord", "internal"},
 	"discord/sim":    {"discord"},
-	"shard/protocol": {"discord", "fsm", "internal", "shard/succession"},
+	"shard/protocol": {"cache", "discord", "fsm", "internal", "shard/succession"},
 	"worker/protocol": {
-		"discord", "fsm", "internal/events/deferral", "internal/diagnostics/errpattern", "internal/events/jsonscan",
-		"internal/events/origin", "internal/base/plural", "worker/link", "worker/lookahead",
+		"cache", "discord", "fsm", "internal/events/deferral", "internal/diagnostics/errpattern",
+		"internal/events/jsonscan", "internal/events/origin", "internal/base/plural", "worker/link", "worker/lookahead",
 	},
 	"shard/succession": {},
 	"shard/silence":    {},
