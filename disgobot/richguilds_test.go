@@ -1,6 +1,7 @@
 package disgobot
 
 import (
+	"bytes"
 	"fmt"
 	"slices"
 	"sync"
@@ -83,6 +84,7 @@ func TestRichGuildsReachTheListeners(t *testing.T) {
 		renamed := richguilds.Event{Type: discord.EventUserUpdate, Data: fmt.Appendf(nil,
 			`{"id":"%d","username":"renamed"}`, tb.Bot().ID)}
 		for _, e := range slices.Concat(all, richguilds.Events(), richguilds.Later(), []richguilds.Event{renamed}) {
+			e.Data = bytes.ReplaceAll(e.Data, []byte(richguilds.Self), []byte(tb.Bot().ID.String()))
 			// The simulator only routes an event by the guild that it is given.
 			if sessions, err := tb.Discord().Dispatch(tb.Discord().GuildIDs()[0], e.Type, e.Data); sessions != 1 {
 				t.Fatalf("%s has reached %d sessions: %v", e.Type, sessions, err)
