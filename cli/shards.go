@@ -37,7 +37,8 @@ func (a shardCommands) command() *cobra.Command {
 func (a shardCommands) renew() *cobra.Command {
 	c := &cobra.Command{
 		Use: "renew N", Short: "Replace a shard's gateway session with a new one", Args: exactly("N"),
-		Long: "Start a new session for a shard, for example if the current one is missing events.\n\n" +
+		Long: "Start a new session for a shard, for example if the current one is missing events. " +
+			"Its guilds then repair the cache.\n\n" +
 			"The two sessions overlap for a few seconds, so that no event is lost or handled twice. " +
 			"This uses one of Discord's daily session starts. A shard that isn't connected starts its new session " +
 			"immediately; events sent in the meantime are lost, and a gap is recorded.",
