@@ -4,8 +4,10 @@ package workers
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 	"syscall"
 	"testing"
@@ -218,6 +220,25 @@ func (x *cacheRun) playEvents() {
 		}
 	}
 	x.awaitSessions(x.intents)
+	if x.intents.Has(discord.IntentGuildPresences) {
+		x.awaitOnlineMembers(x.data.after)
+	}
+}
+
+// awaitOnlineMembers waits until the cluster has asked for those of whom Discord has sent only a presence.
+func (x *cacheRun) awaitOnlineMembers(guilds [][]byte) {
+	x.T.Helper()
+	for _, guild := range guilds {
+		path := "/v1/cache/guilds/" + textAt(guild, "id") + "/members?limit=1000"
+		for _, presence := range listAt(withSimulatorsID(guild), "presences") {
+			user := textAt(presence, "user", "id")
+			wait.For(x.T, "the cluster has a member who is online", func() error {
+				var members json.RawMessage
+				err := x.Request(http.MethodGet, x.living(), path, nil, &members)
+				return cmp.Or(err, wait.That(strings.Contains(string(members), user), "it lacks %s", user))
+			})
+		}
+	}
 }
 
 func (x *cacheRun) awaitAnswer(name, token string) {
@@ -285,7 +306,6 @@ func (x *cacheRun) compare(when, running, restarted string) {
 
 func (x *cacheRun) judge(worker, running, restarted cacheDump) error {
 	if x.intents.Has(discord.IntentGuildMembers) {
-		restarted = restarted.without(memberWhoCameOnline)
 		return worker.withoutSpareMembers(x.discord.members(), running, restarted).judge(running, restarted)
 	}
 	return worker.without(memberCount).judge(running, restarted.without(memberCount))

@@ -3,26 +3,17 @@
 package workers
 
 import (
-	"bytes"
-	"cmp"
 	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/testkit/richguilds"
 )
-
-// recordingVariable names the folder test/integration/fixtures of github.com/manelsen/Accord.jl, which has a session
-// that was recorded at discord.com.
-const recordingVariable = "BOTNODE_RECORDING"
 
 // guildData is what a scriptedDiscord serves.
 type guildData struct {
@@ -32,8 +23,6 @@ type guildData struct {
 	events, later []richguilds.Event
 	// moderator is "GUILD/USER" for a member who writes, and then loses a role. It may be empty.
 	moderator string
-	// isRecorded means that after is only a copy of before.
-	isRecorded bool
 }
 
 func richData(*testing.T) guildData {
@@ -52,62 +41,6 @@ func richData(*testing.T) guildData {
 	})
 	data.events = slices.Insert(data.events, 0, written)
 	return data
-}
-
-// recordedData reads the recording. It doesn't have the guilds as they are after its events. But those events remove
-// nothing from the first guilds, so a restarted bot gets these again.
-func recordedData(t *testing.T) (data guildData) {
-	dir := os.Getenv(recordingVariable)
-	if dir == "" {
-		t.Skipf("it needs the fixtures of github.com/manelsen/Accord.jl: set %s", recordingVariable)
-	}
-	payloads := readRecording(t, dir)
-	self := []byte(textAt(payloads[0], "d", "user", "id"))
-	// A second session of the recording has other ids for the first one's guild and channel.
-	const guild, channel, otherGuild, otherChannel = "900000000000000008", "900000000000000009",
-		"900000000000000009", "900000000000000004"
-	asInFirstSession := strings.NewReplacer(otherGuild, guild, otherChannel, channel)
-	for _, payload := range payloads {
-		e := richguilds.Event{Type: textAt(payload, "t")}
-		e.Data = bytes.ReplaceAll(withFields(fieldsOf(payload)["d"], nil), self, []byte(richguilds.Self))
-		if textAt(e.Data, "guild_id") == otherGuild {
-			e.Data = []byte(asInFirstSession.Replace(string(e.Data)))
-		}
-		switch e.Type {
-		case discord.EventReady:
-			data.ready = e.Data
-		case discord.EventGuildCreate:
-			data.before = append(data.before, e.Data)
-		default:
-			data.events = append(data.events, e)
-		}
-	}
-	data.after = slices.Clone(data.before)
-	data.isRecorded = true
-	return data
-}
-
-// readRecording returns the payloads of the events, by their sequence numbers.
-func readRecording(t *testing.T, dir string) (payloads []json.RawMessage) {
-	files, _ := filepath.Glob(filepath.Join(dir, "gateway_*.json"))
-	if len(files) == 0 {
-		t.Fatalf("%s=%s has no gateway_*.json", recordingVariable, dir)
-	}
-	for _, file := range files {
-		var list []json.RawMessage
-		content, err := os.ReadFile(file)
-		if err := cmp.Or(err, json.Unmarshal(content, &list)); err != nil {
-			t.Fatal(err)
-		}
-		payloads = append(payloads, list...)
-	}
-	seq := func(payload json.RawMessage) int {
-		n, _ := strconv.Atoi(textAt(payload, "s"))
-		return n
-	}
-	payloads = slices.DeleteFunc(payloads, func(p json.RawMessage) bool { return textAt(p, "op") != "0" })
-	slices.SortStableFunc(payloads, func(a, b json.RawMessage) int { return seq(a) - seq(b) })
-	return payloads
 }
 
 const discordEpoch = 1420070400000

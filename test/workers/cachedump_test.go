@@ -29,9 +29,6 @@ var (
 	creator = regexp.MustCompile(`/creator(/|$)`)
 	// Only without the members intent: a count is the last that Discord has told, which some libraries don't store.
 	memberCount = regexp.MustCompile(`(member_count|memberCount)$`)
-	// In a large guild, Discord lists only the members who are online. Of one who comes online later it sends only the
-	// presence, so the cluster lacks the member until somebody asks for it, as a bot that has never stopped does.
-	memberWhoCameOnline = regexp.MustCompile(`(?i)(users|members(/\d+)?)/1480898013730701540`)
 )
 
 func parseDump(data []byte) (cacheDump, error) {

@@ -130,16 +130,12 @@ func testCacheOfAGoBot(t *testing.T, data guildData) {
 
 	x.data.moveToNow()
 	x.discord.play(x.data.events, x.data.after)
-	if !x.data.isRecorded {
-		x.wantGoBotsGuilds("after the events", x.data.after)
-	}
-	running := x.dumpGoBot()
-	isAsBefore := func() error { return x.dumpGoBot().judge(running, running) }
+	x.wantGoBotsGuilds("after the events", x.data.after)
 	x.end(syscall.SIGTERM, nodes...)
 	x.launch(nodes...)
-	x.eventually("after a restart", isAsBefore)
+	x.wantGoBotsGuilds("after a restart", x.data.after)
 	x.end(syscall.SIGKILL, x.OwnerOf(0))
-	x.eventually("after a lost node", isAsBefore)
+	x.wantGoBotsGuilds("after a lost node", x.data.after)
 }
 
 // wantGoBotsGuilds checks that the bot has all that a new session is sent, and nothing that Discord doesn't hold.
@@ -150,8 +146,8 @@ func (x *cacheRun) wantGoBotsGuilds(when string, guilds [][]byte) {
 	for _, guild := range guilds {
 		sent = append(sent, richguilds.AsSent(guild, x.intents, threshold).Data)
 	}
-	needed := x.typedGuilds(sent).without(memberWhoCameOnline)
-	x.eventually(when, func() error { return x.dumpGoBot().judge(x.typedGuilds(guilds), needed) })
+	x.awaitOnlineMembers(guilds)
+	x.eventually(when, func() error { return x.dumpGoBot().judge(x.typedGuilds(guilds), x.typedGuilds(sent)) })
 }
 
 func (x *cacheRun) dumpGoBot() cacheDump {

@@ -14,8 +14,9 @@ ANSWER = f"{CALLS.stem} {os.getpid()};"
 INTENTS = int(os.environ["INTENTS"])
 DISCORD_URL = os.environ.get("DISCORD_URL")
 
-# These lead out of an object, to the library's machinery to a payload, or to what is dumped in another place.
-LINKS = {"_state", "_http", "data", "_raw_data", "app", "_app", "guild", "_guild", "message", "_message", "_parent"}
+# These are the library's machinery, a payload, or what is dumped in another place.
+LINKS = {"_state", "_http", "data", "_raw_data",
+         "app", "_app", "guild", "_guild", "message", "_message", "_parent", "_stored"}
 
 
 def record_ready():
