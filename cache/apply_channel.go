@@ -8,7 +8,7 @@ import (
 
 // channelUpdate changes a channel.
 func (c *applier) channelUpdate(e *event) {
-	c.changeAccess(e.guild, func() { c.channelWrite(e, overlay) })
+	c.changeAccess(e.guild, e.id, func() { c.channelWrite(e, overlay) })
 }
 
 // channelDelete removes a channel with its threads.
@@ -186,8 +186,10 @@ func (c *applier) threadMembers(e *event) {
 	})
 	_ = jsonscan.Elements(e.removedIDs, func(id []byte) bool {
 		if r, ok := c.tables[Threads].recs.get(k); ok && self != 0 && jsonscan.ID(id) == self {
-			rest := jsonscan.Merge(nil, nil, r.json(), func(name []byte) bool { return string(name) == "member" })
-			c.changeAccess(e.guild, func() { c.store(Threads, k, rest, replace, noFields) })
+			asMember := r.json()
+			rest := jsonscan.Merge(nil, nil, asMember, func(name []byte) bool { return string(name) == "member" })
+			c.store(Threads, k, rest, replace, noFields)
+			c.dropIfHidden(k, asMember, rest)
 		}
 		return true
 	})

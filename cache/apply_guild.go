@@ -118,7 +118,7 @@ func (c *applier) replaceLists(guild uint64, e *event) {
 // guildUpdate changes a guild that is cached.
 func (c *applier) guildUpdate(e *event) {
 	if c.inGuild(e.id) {
-		c.changeAccess(e.id, func() {
+		c.changeAccess(e.id, 0, func() {
 			c.store(Guilds, key{e.id, 0}, e.d, amend, skipGuild)
 			c.replaceLists(e.id, e)
 		})
@@ -220,12 +220,12 @@ func (c *applier) roleWrite(e *event, m writeMode) {
 
 // roleUpdate changes a role.
 func (c *applier) roleUpdate(e *event) {
-	c.changeAccess(e.guild, func() { c.roleWrite(e, overlay) })
+	c.changeAccess(e.guild, 0, func() { c.roleWrite(e, overlay) })
 }
 
 // roleDelete removes a role.
 func (c *applier) roleDelete(e *event) {
-	c.changeAccess(e.guild, func() { c.drop(Roles, key{e.guild, jsonscan.ID(e.roleID)}) })
+	c.changeAccess(e.guild, 0, func() { c.drop(Roles, key{e.guild, jsonscan.ID(e.roleID)}) })
 }
 
 // scheduledEventUpdate changes a scheduled event.

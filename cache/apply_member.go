@@ -65,7 +65,7 @@ func (c *applier) memberUpdate(e *event) {
 	id := idOf(e.user)
 	write := func() { c.memberOf(e.guild, id, e.user, e.d, overlay) }
 	if id == c.ownUserID() {
-		c.changeAccess(e.guild, write)
+		c.changeAccess(e.guild, 0, write)
 	} else {
 		write()
 	}

@@ -1,6 +1,7 @@
 package cache
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/botnode/botnode/discord"
@@ -37,22 +38,35 @@ func (c *applier) uncountThreadMessage(e *event, message uint64) {
 
 // changeAccess makes a change that may affect the bot's permissions in a guild, and drops the threads that the bot can
 // view before the change but not after it (topics/threads.mdx, "Losing Access to Channels"). A thread that seemed
-// hidden before stays: Discord has sent it, and so knows better.
-func (c *applier) changeAccess(guild uint64, change func()) {
+// hidden before stays: Discord has sent it, and so knows better. channel is the channel that changes, or 0.
+func (c *applier) changeAccess(guild, channel uint64, change func()) {
 	if !c.effects.Implied || !c.tables[Threads].recs.hasGroup(guild) {
 		change()
 		return
 	}
-	hiddenBefore, wasKnown := c.hiddenThreads(guild)
+	before, wasKnown := c.ownAccess(guild, channel)
 	change()
-	if !wasKnown {
+	after, isKnown := c.ownAccess(guild, channel)
+	// Dragging one channel or role can cause hundreds of updates, which mustn't each read a thousand threads.
+	if !wasKnown || !isKnown || before.equal(&after) {
 		return
 	}
-	hidden, _ := c.hiddenThreads(guild)
-	for _, thread := range hidden {
-		if _, wasHidden := slices.BinarySearch(hiddenBefore, thread); !wasHidden {
-			c.dropChannel(Threads, guild, thread)
+	var hidden []uint64
+	c.tables[Threads].recs.group(guild, func(id uint64, r rec) bool {
+		if thread := r.json(); before.canView(thread) && !after.canView(thread) {
+			hidden = append(hidden, id)
 		}
+		return true
+	})
+	for _, thread := range hidden {
+		c.dropChannel(Threads, guild, thread)
+	}
+}
+
+// dropIfHidden drops a thread that the bot has left, if it could view the thread only as a member.
+func (c *applier) dropIfHidden(k key, asMember, now []byte) {
+	if own, isKnown := c.ownAccess(k.a, 0); c.effects.Implied && isKnown && own.canView(asMember) && !own.canView(now) {
+		c.dropChannel(Threads, k.a, k.b)
 	}
 }
 
@@ -61,61 +75,35 @@ const (
 	permissionAdministrator = 1 << 3
 	permissionViewChannel   = 1 << 10
 	permissionManageThreads = 1 << 34
+
+	threadPermissions = permissionAdministrator | permissionViewChannel | permissionManageThreads
 )
 
-// hiddenThreads returns, sorted, the cached threads of a guild that the bot can't view. isKnown is false if the cache
-// lacks what decides that.
-func (c *applier) hiddenThreads(guild uint64) (hidden []uint64, isKnown bool) {
-	const privateThread = 12
-	self, isKnown := c.ownRoles(guild)
-	if !isKnown || self.granted&permissionAdministrator != 0 {
-		return nil, isKnown
-	}
-	inParent := map[uint64]uint64{}
-	c.tables[Threads].recs.group(guild, func(id uint64, r rec) bool {
-		thread := r.json()
-		parent := jsonscan.ID(jsonscan.Get(thread, "parent_id"))
-		permissions, isComputed := inParent[parent]
-		if !isComputed {
-			channel, isCached := c.object(Channels, discord.Snowflake(guild), discord.Snowflake(parent))
-			if !isCached {
-				return true
-			}
-			permissions = Overwritten(self.granted, guild, c.ownUserID(), self.roles, channel)
-			inParent[parent] = permissions
-		}
-		typ, _ := jsonscan.Int(jsonscan.Get(thread, "type"))
-		isMember := len(jsonscan.Get(thread, "member")) > len("null")
-		isAdmitted := typ != privateThread || isMember || permissions&permissionManageThreads != 0
-		if permissions&permissionViewChannel == 0 || !isAdmitted {
-			hidden = append(hidden, id)
-		}
-		return true
-	})
-	return hidden, true
+// access is the bot's permissions in a guild at one moment, as far as they decide which threads it can view.
+type access struct {
+	cache       *Cache
+	guild, user uint64
+	roles       []uint64
+	granted     uint64            // by the roles and @everyone together
+	inChannel   map[uint64]uint64 // those that have been computed so far
 }
 
-// roleSet is a member's roles, and the permissions that they grant together with @everyone.
-type roleSet struct {
-	roles   []uint64
-	granted uint64
-}
-
-// ownRoles returns the bot's roles in a guild. The guild's owner counts as an administrator.
-func (c *applier) ownRoles(guild uint64) (own roleSet, isKnown bool) {
-	member, hasMember := c.Member(discord.Snowflake(guild), discord.Snowflake(c.ownUserID()))
+// ownAccess returns the bot's permissions in a guild. Those in channel are computed at once, and those in any other
+// when they are needed. isKnown is false if the cache lacks what decides them.
+func (c *applier) ownAccess(guild, channel uint64) (own access, isKnown bool) {
+	own = access{cache: c.Cache, guild: guild, user: c.ownUserID(), inChannel: map[uint64]uint64{}}
+	member, hasMember := c.Member(discord.Snowflake(guild), discord.Snowflake(own.user))
 	object, hasGuild := c.Guild(discord.Snowflake(guild))
-	policy := c.tables[Roles].policy
+	everyone, hasEveryone := c.Role(discord.Snowflake(guild), discord.Snowflake(guild))
 	// Only if all roles are kept does a missing role mean that it was deleted.
-	hasAllRoles := policy.Mode == On && policy.Filter == nil && c.tables[Roles].recs.has(key{guild, guild})
-	if !hasMember || !hasGuild || !hasAllRoles {
+	keepsAllRoles := c.tables[Roles].policy.Mode == On && c.tables[Roles].policy.Filter == nil
+	if !hasMember || !hasGuild || !hasEveryone || !keepsAllRoles {
 		return own, false
 	}
-	if jsonscan.ID(jsonscan.Get(object, "owner_id")) == c.ownUserID() {
-		own.granted = permissionAdministrator
+	own.granted = permissionsIn(everyone, "permissions")
+	if jsonscan.ID(jsonscan.Get(object, "owner_id")) == own.user {
+		own.granted |= permissionAdministrator
 	}
-	everyone, _ := c.Role(discord.Snowflake(guild), discord.Snowflake(guild))
-	own.granted |= permissionsIn(everyone, "permissions")
 	_ = jsonscan.Elements(jsonscan.Get(member, "roles"), func(val []byte) bool {
 		id := jsonscan.ID(val)
 		if role, exists := c.Role(discord.Snowflake(guild), discord.Snowflake(id)); exists {
@@ -124,5 +112,37 @@ func (c *applier) ownRoles(guild uint64) (own roleSet, isKnown bool) {
 		}
 		return true
 	})
+	own.granted &= threadPermissions
+	if channel != 0 {
+		own.in(channel)
+	}
 	return own, true
+}
+
+func (a *access) equal(b *access) bool {
+	return a.granted == b.granted && slices.Equal(a.roles, b.roles) && maps.Equal(a.inChannel, b.inChannel)
+}
+
+// in returns the permissions in a channel. The bot counts as having all in one that isn't cached.
+func (a *access) in(channel uint64) uint64 {
+	permissions, isComputed := a.inChannel[channel]
+	if isComputed {
+		return permissions
+	}
+	permissions = threadPermissions
+	object, isCached := a.cache.object(Channels, discord.Snowflake(a.guild), discord.Snowflake(channel))
+	if isCached && a.granted&permissionAdministrator == 0 {
+		permissions &= Overwritten(a.granted, a.guild, a.user, a.roles, object)
+	}
+	a.inChannel[channel] = permissions
+	return permissions
+}
+
+func (a *access) canView(thread []byte) bool {
+	const privateThread = 12
+	permissions := a.in(jsonscan.ID(jsonscan.Get(thread, "parent_id")))
+	typ, _ := jsonscan.Int(jsonscan.Get(thread, "type"))
+	isMember := len(jsonscan.Get(thread, "member")) > len("null")
+	isAdmitted := typ != privateThread || isMember || permissions&permissionManageThreads != 0
+	return isAdmitted && permissions&permissionViewChannel != 0
 }

@@ -3,6 +3,7 @@ package cache
 import (
 	"iter"
 	"slices"
+	"strings"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/events/jsonscan"
@@ -28,6 +29,25 @@ func RepairEvents(d []byte) iter.Seq2[string, []byte] {
 			return yield(jsonscan.String(jsonscan.Get(inner, "t")), jsonscan.Get(inner, "d"))
 		})
 	}
+}
+
+// RepairOfPeople returns the part of an EventRepair's d that is about the members, or the presences, or both.
+func RepairOfPeople(d []byte, members, presences bool) []byte {
+	events := []byte("[")
+	_ = jsonscan.Elements(jsonscan.Get(d, "events"), func(inner []byte) bool {
+		name := jsonscan.String(jsonscan.Get(inner, "t"))
+		isOfMembers := members && strings.HasPrefix(name, "GUILD_MEMBER_")
+		isOfPresences := presences && name == "PRESENCE_UPDATE"
+		if isOfMembers || isOfPresences {
+			events = appendElement(events, inner)
+		}
+		return true
+	})
+	isLeftOut := func(name []byte) bool {
+		isOfMembers := string(name) == "listed_members" || string(name) == "member_count"
+		return string(name) == "events" || isOfMembers && !members
+	}
+	return jsonscan.Merge(nil, object("events", append(events, ']')), d, isLeftOut)
 }
 
 // effectOf returns the effect of a type of event. That of EventRepair can't be in the table, since it uses the table.
@@ -70,13 +90,18 @@ const repairBytes = 128 << 10
 // repairWriter collects the payloads of one guild's EventRepair events.
 type repairWriter struct {
 	guild    uint64
+	members  []byte // the guild's number of members, or nil if it isn't known
 	payloads [][]byte
 	events   []byte // a JSON array without its closing bracket; nil while it would be empty
 }
 
-// addField adds a payload that has one field besides the guild's id.
+// addField adds a payload with a field. Each payload also has the number of members, which a removal would lower.
 func (w *repairWriter) addField(name string, val []byte) {
-	w.payloads = append(w.payloads, prependField(object(name, val), "guild_id", quotedID(w.guild)))
+	d := object(name, val)
+	if w.members != nil {
+		d = prependField(d, "member_count", string(w.members))
+	}
+	w.payloads = append(w.payloads, prependField(d, "guild_id", quotedID(w.guild)))
 }
 
 // addEvent adds an event, and gives its payload the guild's id.

@@ -1,9 +1,6 @@
 package cache
 
 import (
-	"bytes"
-	"encoding/json"
-	"reflect"
 	"slices"
 
 	"github.com/botnode/botnode/discord"
@@ -11,14 +8,20 @@ import (
 )
 
 // NewFresh returns an empty cache for the guilds of a new session, to be compared with a cache that has these policies.
+// It keeps no more members and presences than that one.
 func NewFresh(compared Policies) *Cache {
 	p := GuildPolicies()
-	if compared[Presences].Mode == Off {
-		p[Presences].Mode = Off
-	}
+	p[Members] = compared[Members]
+	p[Presences] = compared[Presences]
 	c := New(p)
 	c.Follow(NewestEffects())
 	return c
+}
+
+// CanRepair reports whether a result of NewFresh still keeps the members and presences that another cache does.
+func (c *Cache) CanRepair(other *Cache) bool {
+	return c.tables[Members].policy.equal(other.tables[Members].policy) &&
+		c.tables[Presences].policy.equal(other.tables[Presences].policy)
 }
 
 // ListsGuilds reports whether the d of a READY has a list of guilds.
@@ -26,33 +29,100 @@ func ListsGuilds(ready []byte) bool {
 	return jsonscan.Elements(jsonscan.Get(ready, "guilds"), func([]byte) bool { return true }) == nil
 }
 
-// FindRepairs compares a guild in c with the same guild in fresh, a cache that a new session has filled. It returns the
-// payloads of the EventRepair events that make c agree, and how many objects it has compared. Kinds that c doesn't keep
-// aren't compared.
-func (c *Cache) FindRepairs(fresh *Cache, guild discord.Snowflake) (payloads [][]byte, compared int) {
-	f := repairFinder{cached: c, fresh: fresh, out: repairWriter{guild: uint64(guild)}}
-	// Members come before the presences and voice states that refer to them, and channels before their threads.
-	membersDiffer := f.members()
-	for _, events := range repairedOneByOne {
-		f.oneByOne(events)
+// Repairs is the result of FindRepairs.
+type Repairs struct {
+	Payloads [][]byte // of EventRepair events
+	Compared int      // how many objects were compared
+	// Next is the user at which the comparison goes on, or 0 if the guild is complete.
+	Next discord.Snowflake
+}
+
+// usersInStep bounds the members and the presences that one call of FindRepairs compares.
+const usersInStep = 300
+
+// FindRepairs compares a guild in c with the same guild in fresh, a cache that a new session has filled, and finds what
+// makes c agree. Kinds that c doesn't keep aren't compared. A large guild takes several calls: from is 0 at first, and
+// then the last result's Next. Both caches may get the same events in between.
+func (c *Cache) FindRepairs(fresh *Cache, guild, from discord.Snowflake) Repairs {
+	object, _ := fresh.Guild(guild)
+	f := repairFinder{cached: c, fresh: fresh, from: from}
+	f.out = repairWriter{guild: uint64(guild), members: jsonscan.Get(object, "member_count")}
+	f.limitUsers()
+	if from == 0 {
+		f.unverifyUnlisted()
 	}
-	f.guildItself(membersDiffer)
-	return f.out.payloads, f.compared
+	// Members come before the presences and voice states that refer to them, and channels before their threads.
+	isResized := f.members()
+	f.oneByOne(presenceEvents)
+	if f.Next == 0 {
+		for _, events := range repairedOneByOne {
+			f.oneByOne(events)
+		}
+		f.guildItself(isResized || from != 0) // an earlier call may have removed members
+	}
+	f.out.flush()
+	f.Payloads = f.out.payloads
+	return f.Repairs
 }
 
 // repairFinder compares one guild in two caches.
 type repairFinder struct {
+	Repairs
 	cached, fresh *Cache
+	from          discord.Snowflake // the first user to compare
 	out           repairWriter
-	compared      int
 }
 
-// kindEvents names the events that create, change and delete an object of a kind. If there is none that deletes it, an
-// update with the fields in gone does.
+// limitUsers sets Next so that neither cache has more than usersInStep members or presences before it.
+func (f *repairFinder) limitUsers() {
+	for _, c := range []*Cache{f.cached, f.fresh} {
+		for _, kind := range []Kind{Members, Presences} {
+			count := 0
+			c.tables[kind].recs.ascend(key{f.out.guild, uint64(f.from)}, func(k key, _ rec) bool {
+				isBeyond := f.Next != 0 && k.b >= uint64(f.Next)
+				if k.a != f.out.guild || isBeyond {
+					return false
+				}
+				if count++; count > usersInStep {
+					f.Next = discord.Snowflake(k.b)
+				}
+				return true
+			})
+		}
+	}
+}
+
+// list walks the objects of a kind that this call compares.
+func (f *repairFinder) list(c *Cache, kind Kind) Objects {
+	guild := discord.Snowflake(f.out.guild)
+	if kind != Members && kind != Presences {
+		return c.GuildList(kind, guild, 0)
+	}
+	return func(yield func(discord.Snowflake, []byte) bool) {
+		for user, obj := range c.GuildList(kind, guild, f.from) {
+			isBeyond := f.Next != 0 && user >= f.Next
+			if isBeyond || !yield(user, obj) {
+				return
+			}
+		}
+	}
+}
+
+// kindEvents names the events that create, change and delete an object of a kind. gone, if set, turns a cached object
+// into the payload of its deletion.
 type kindEvents struct {
 	kind                   Kind
 	create, update, delete string
-	gone                   string
+	gone                   func(cached []byte) []byte
+}
+
+var presenceEvents = kindEvents{
+	kind: Presences, create: "PRESENCE_UPDATE", update: "PRESENCE_UPDATE", delete: "PRESENCE_UPDATE",
+	gone: func(cached []byte) []byte {
+		// The cached presence may have an old name of its user.
+		user := `{"id":` + quotedID(idOf(jsonscan.Get(cached, "user"))) + `}`
+		return prependField([]byte(`{"status":"offline","activities":[],"client_status":{}}`), "user", user)
+	},
 }
 
 var repairedOneByOne = []kindEvents{
@@ -70,10 +140,9 @@ var repairedOneByOne = []kindEvents{
 		kind: SoundboardSounds, create: "GUILD_SOUNDBOARD_SOUND_CREATE", update: "GUILD_SOUNDBOARD_SOUND_UPDATE",
 		delete: "GUILD_SOUNDBOARD_SOUND_DELETE",
 	},
-	{kind: VoiceStates, create: "VOICE_STATE_UPDATE", update: "VOICE_STATE_UPDATE", gone: `{"channel_id":null}`},
 	{
-		kind: Presences, create: "PRESENCE_UPDATE", update: "PRESENCE_UPDATE",
-		gone: `{"status":"offline","activities":[],"client_status":{}}`,
+		kind: VoiceStates, create: "VOICE_STATE_UPDATE", update: "VOICE_STATE_UPDATE", delete: "VOICE_STATE_UPDATE",
+		gone: func(cached []byte) []byte { return jsonscan.Merge(nil, cached, []byte(`{"channel_id":null}`), nil) },
 	},
 }
 
@@ -95,8 +164,8 @@ func (f *repairFinder) compare(kind Kind) (changes listChanges) {
 		return changes
 	}
 	guild := discord.Snowflake(f.out.guild)
-	for id, fresh := range f.fresh.GuildList(kind, guild, 0) {
-		f.compared++
+	for id, fresh := range f.list(f.fresh, kind) {
+		f.Compared++
 		cached, isCached := f.cached.Object(kind, Ref{guild, id})
 		optional := optionalFields[kind]
 		switch {
@@ -109,26 +178,41 @@ func (f *repairFinder) compare(kind Kind) (changes listChanges) {
 			changes.updated = append(changes.updated, fresh)
 		}
 	}
-	if kind == Members && !f.fresh.MembersComplete(guild) {
-		return changes // Discord hasn't listed them all
-	}
-	for id, cached := range f.cached.GuildList(kind, guild, 0) {
+	var unlisted [][]byte
+	for id, cached := range f.list(f.cached, kind) {
+		f.Compared++
 		if !f.fresh.tables[kind].recs.has(key{f.out.guild, uint64(id)}) {
-			changes.deleted = append(changes.deleted, cached)
+			unlisted = append(unlisted, cached)
 		}
 	}
+	if len(unlisted) > 0 && f.isListedWhole(kind) {
+		changes.deleted = append(changes.deleted, unlisted...)
+	}
 	return changes
+}
+
+// isListedWhole reports whether Discord has listed all of the guild's objects of a kind.
+func (f *repairFinder) isListedWhole(kind Kind) bool {
+	// A larger guild comes without its presences (events/gateway-events.mdx, "Guild Create").
+	const mostWithPresences = 75_000
+	switch kind {
+	case Members:
+		return f.fresh.MembersComplete(discord.Snowflake(f.out.guild))
+	case Presences:
+		members, _ := jsonscan.Int(f.out.members)
+		return members <= mostWithPresences
+	}
+	return true
 }
 
 // oneByOne adds an event for each object of a kind that differs.
 func (f *repairFinder) oneByOne(events kindEvents) {
 	changes := f.compare(events.kind)
 	for _, cached := range changes.deleted {
-		if events.delete != "" {
-			f.out.addEvent(events.delete, cached)
-		} else {
-			f.out.addEvent(events.update, jsonscan.Merge(nil, cached, []byte(events.gone), nil))
+		if events.gone != nil {
+			cached = events.gone(cached)
 		}
+		f.out.addEvent(events.delete, cached)
 	}
 	for _, fresh := range changes.created {
 		f.out.addEvent(events.create, fresh)
@@ -140,7 +224,6 @@ func (f *repairFinder) oneByOne(events kindEvents) {
 
 // members repairs the members, and reports whether any is added or removed.
 func (f *repairFinder) members() (isResized bool) {
-	f.unverifyUnlisted()
 	changes := f.compare(Members)
 	for _, cached := range changes.deleted {
 		f.out.addEvent("GUILD_MEMBER_REMOVE", object("user", jsonscan.Get(cached, "user")))
@@ -157,7 +240,6 @@ func (f *repairFinder) members() (isResized bool) {
 func (f *repairFinder) unverifyUnlisted() {
 	listed := f.fresh.tables[Members].recs.ids(f.out.guild)
 	cached := f.cached.tables[Members].recs.ids(f.out.guild)
-	f.compared += len(cached)
 	hasWrongMark := slices.ContainsFunc(cached, func(id uint64) bool {
 		_, isListed := slices.BinarySearch(listed, id)
 		return isListed == f.cached.stores.unverified.has(key{f.out.guild, id})
@@ -194,32 +276,8 @@ func (f *repairFinder) guildItself(membersAreResized bool) {
 		}
 		f.out.addEvent("GUILD_UPDATE", update)
 	}
-	f.out.flush()
 	members, isCounted := memberCount(fresh)
 	if was, _ := memberCount(cached); !needsUpdate && keepsGuilds && isCounted && was != members {
 		f.out.payloads = append(f.out.payloads, CountRepair(guild, members))
 	}
-}
-
-// hasFields reports whether an object has each field of another with an equal value, except the fields that skip names.
-// It may have further fields, which events have brought.
-func hasFields(obj, other []byte, skip func([]byte) bool) bool {
-	if bytes.Equal(obj, other) {
-		return true
-	}
-	isEqual := true
-	_ = jsonscan.Fields(other, func(name, val []byte) bool {
-		isEqual = skip(name) || equalJSON(jsonscan.Get(obj, string(name)), val)
-		return isEqual
-	})
-	return isEqual
-}
-
-// equalJSON reports whether two JSON values are equal, in whatever order their objects have their fields.
-func equalJSON(a, b []byte) bool {
-	if bytes.Equal(a, b) {
-		return true
-	}
-	var x, y any
-	return json.Unmarshal(a, &x) == nil && json.Unmarshal(b, &y) == nil && reflect.DeepEqual(x, y)
 }

@@ -34,6 +34,7 @@ func (c *Succession) grow(b *Bot) Result {
 		b.Next = c.Total
 		for _, sh := range b.shards {
 			sh.Succession = false // the new shards get new sessions anyway
+			sh.AwaitsRepair = false
 		}
 	}
 	b.SuccessionRev++

@@ -167,13 +167,3 @@ func (c *CountMembers) apply(s *State) Result {
 func (sh *Shard) MissesJoins() bool {
 	return sh.SID != "" && !sh.Parked && !discord.Intents(sh.Intents).Has(discord.IntentGuildMembers)
 }
-
-// RepairsAfter returns the journal's repairs after a position.
-func (b *Bot) RepairsAfter(pos uint64) (repairs []*Entry) {
-	for e := range b.RetainedFrom(pos + 1) {
-		if e.Type == EventRepair {
-			repairs = append(repairs, e)
-		}
-	}
-	return repairs
-}

@@ -48,6 +48,7 @@ func repairCases() []guardCase {
 	goesOn := func(b *bench) bool { return memberCountIs(5)(b) && b.shard(shard0).AwaitsRepair }
 	isOver := func(b *bench) bool { return memberCountIs(5)(b) && b.bot().Successor(shard0) == ShardKey{} }
 	again := &Succession{Bot: testBot, Rev: 1, Total: 2, Shards: []uint32{0}, On: true}
+	otherShardIsReady := &Ready{Bot: testBot, Shard: shard1, Epoch: 1, SID: "other", S: 1, Raw: []byte(`{}`)}
 	count := &CountMembers{Bot: testBot, Guilds: []MemberCount{{repairedGuild, 9}, {8, 3}}}
 	return []guardCase{
 		{name: "repair", before: awaiting, cmd: repair(func(*Repair) {}), holds: goesOn},
@@ -58,6 +59,11 @@ func repairCases() []guardCase {
 		{name: "after the last", before: slices.Concat(awaiting, []Command{last}), cmd: last, code: Old},
 		{name: "the next succession stays announced", before: slices.Concat(awaiting, []Command{again}), cmd: last,
 			holds: func(b *bench) bool { return b.bot().Successor(shard0) == shard0 }},
+		{name: "called off", before: awaiting, cmd: &Succession{Bot: testBot, Rev: 1, Total: 2, Shards: []uint32{0}},
+			holds: func(b *bench) bool { return !b.shard(shard0).AwaitsRepair }},
+		{name: "a resharding goes first", before: slices.Concat(awaiting, []Command{otherShardIsReady}),
+			cmd:   &Succession{Bot: testBot, Rev: 1, Total: 4, On: true},
+			holds: func(b *bench) bool { return b.bot().Successor(shard0).Layout == 4 }},
 		{name: "count", before: awaiting, cmd: count, holds: memberCountIs(9)},
 		{name: "count with the members intent", before: awaitingRepair(discord.IntentGuildMembers), cmd: count, holds: memberCountIs(1)},
 	}

@@ -78,7 +78,9 @@ func (c *Succession) apply(s *State) Result {
 		}
 	}
 	for _, index := range c.Shards {
-		b.shards[ShardKey{Layout: c.Total, Index: index}].Succession = c.On
+		sh := b.shards[ShardKey{Layout: c.Total, Index: index}]
+		sh.Succession = c.On
+		sh.AwaitsRepair = sh.AwaitsRepair && c.On
 	}
 	b.SuccessionRev++
 	return Result{Version: b.SuccessionRev}

@@ -41,8 +41,10 @@ func (o *onlineMembers) nextRequest(b *fsm.Bot, shard fsm.ShardKey, now time.Tim
 		o.guilds = slices.Collect(c.ShardGuilds(int(shard.Index), int(shard.Layout)))
 		o.nextScan = now.Add(verifyScanInterval)
 	}
-	for searched := 0; len(o.guilds) > 0 && searched < presencesInStep; o.guilds = o.guilds[1:] {
+	for searched := 0; len(o.guilds) > 0 && searched < presencesInStep; {
 		guild := o.guilds[0]
+		// A guild gets one request in a round. Otherwise one in which many come online would keep the others waiting.
+		o.guilds = o.guilds[1:]
 		missing, presences := c.PresencesWithoutMembers(guild)
 		searched += presences
 		if users := o.notAskedYet(guild, missing); len(users) > 0 {

@@ -25,12 +25,23 @@ func cacheOf(guilds [][]byte, events []richguilds.Event, isMissed func(i int) bo
 	return c
 }
 
+// allRepairs returns the payloads that repair a guild.
+func allRepairs(c, fresh *cache.Cache, guild discord.Snowflake) (payloads [][]byte) {
+	for from := discord.Snowflake(0); ; {
+		repairs := c.FindRepairs(fresh, guild, from)
+		payloads = append(payloads, repairs.Payloads...)
+		if from = repairs.Next; from == 0 {
+			return payloads
+		}
+	}
+}
+
 func TestCacheThatMissedNothingNeedsNoRepair(t *testing.T) {
 	c := cacheOf(richguilds.Before(), richguilds.Events(), func(int) bool { return false })
 	fresh := cacheOf(richguilds.After(), nil, nil)
 	for _, guild := range available(richguilds.After()) {
-		if repairs, compared := c.FindRepairs(fresh, guildID(guild)); len(repairs) > 0 || compared == 0 {
-			t.Errorf("after comparing %d objects: %s", compared, repairs)
+		if repairs := allRepairs(c, fresh, guildID(guild)); len(repairs) > 0 {
+			t.Errorf("%s", repairs)
 		}
 	}
 }
@@ -45,14 +56,14 @@ func TestRepairMakesUpForMissedEvents(t *testing.T) {
 			return missed[i] && events[i].Type != discord.EventGuildCreate
 		})
 		for _, guild := range available(richguilds.After()) {
-			repairs, _ := c.FindRepairs(fresh, guildID(guild))
+			repairs := allRepairs(c, fresh, guildID(guild))
 			for range 2 { // a command may be applied twice
 				for _, d := range repairs {
 					c.Apply(0, 1, cache.EventRepair, d)
 				}
 				wantEqual(t, guild, Rebuild(c, guildID(guild)), Updated)
 			}
-			if left, _ := c.FindRepairs(fresh, guildID(guild)); len(left) > 0 || !c.MembersComplete(guildID(guild)) {
+			if left := allRepairs(c, fresh, guildID(guild)); len(left) > 0 || !c.MembersComplete(guildID(guild)) {
 				t.Fatalf("left to repair: %s", left)
 			}
 		}
@@ -64,7 +75,7 @@ func TestRepairMarksTheMembersWhomDiscordDoesNotList(t *testing.T) {
 	id := guildID(guild)
 	c := cacheOf([][]byte{guild}, nil, nil)
 	fresh := cacheOf([][]byte{richguilds.AsSent(guild, 0, 250).Data}, nil, nil)
-	repairs, _ := c.FindRepairs(fresh, id)
+	repairs := allRepairs(c, fresh, id)
 	for _, d := range repairs {
 		c.Apply(0, 1, cache.EventRepair, d)
 	}

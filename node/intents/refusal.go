@@ -101,7 +101,7 @@ func (f *Follower) cancelSuccessions(s *fsm.State) (fsm.Command, error) {
 	}
 	cmd := &fsm.Succession{Bot: f.Bot, Rev: b.SuccessionRev, Total: b.Layout}
 	for _, sh := range b.Shards() {
-		if sh.Succession && sh.Key.Layout == b.Layout && sh.Intents == b.Config.Intents {
+		if sh.IsRenewing() && sh.Key.Layout == b.Layout && sh.Intents == b.Config.Intents {
 			cmd.Shards = append(cmd.Shards, sh.Key.Index)
 		}
 	}

@@ -35,6 +35,7 @@ type repair struct {
 	hasMissed  bool  // an event was committed that fresh hasn't seen
 
 	guilds []discord.Snowflake // those still to be compared; nil before the first step
+	from   discord.Snowflake   // the user at which the comparison of guilds[0] goes on
 	found  []fsm.Correction    // those still to be committed. No event may be committed before them.
 	stepAt Time                // when the next step is due
 	isOver bool                // the last Repair is committed
@@ -89,6 +90,7 @@ func (r *repair) compareAgain() {
 			r.guilds = append(r.guilds, c.Guild)
 		}
 		r.guilds = slices.Compact(r.guilds)
+		r.from = 0
 		r.found = nil
 	}
 }
@@ -127,7 +129,12 @@ func (o *Owner) proposeRepair(now Time) {
 	}
 	r := o.repair
 	if len(r.found) == 0 {
-		r.compareSome(o.Cached())
+		cached := o.Cached()
+		if !r.fresh.CanRepair(cached) { // a policy has changed, so it takes another session
+			o.repair = nil
+			return
+		}
+		r.compareSome(cached)
 	}
 	count := 0
 	for size := 0; count < len(r.found) && size < fsm.MaxBatch; count++ {
@@ -155,16 +162,22 @@ func (r *repair) compareSome(cached *cache.Cache) {
 		slices.Sort(r.guilds)
 		r.guilds = slices.Compact(r.guilds)
 	}
-	for compared := 0; len(r.guilds) > 0 && compared < comparedInStep; r.guilds = r.guilds[1:] {
+	for compared := 0; len(r.guilds) > 0 && compared < comparedInStep; {
 		compared += 1 + r.compareGuild(cached, r.guilds[0])
+		if r.from == 0 {
+			r.guilds = r.guilds[1:]
+		}
 	}
 }
 
-// compareGuild finds the corrections of a guild, and returns how many objects that has taken.
+// compareGuild finds the corrections of a guild, or the next ones of a large guild. It returns how many objects that
+// has taken.
 func (r *repair) compareGuild(cached *cache.Cache, guild discord.Snowflake) (compared int) {
 	add := func(event string, d []byte) {
 		r.found = append(r.found, fsm.Correction{Type: event, Guild: guild, Raw: d})
 	}
+	from := r.from
+	r.from = 0
 	isInOutage, isIn := r.fresh.Home(guild)
 	seemsInOutage, seemsIn := cached.Home(guild)
 	switch {
@@ -176,11 +189,12 @@ func (r *repair) compareGuild(cached *cache.Cache, guild discord.Snowflake) (com
 		add(discord.EventGuildCreate, r.fresh.AppendGuildCreate(nil, guild, whole))
 		return comparedInStep
 	default:
-		var payloads [][]byte
-		payloads, compared = cached.FindRepairs(r.fresh, guild)
-		for _, d := range payloads {
+		repairs := cached.FindRepairs(r.fresh, guild, from)
+		for _, d := range repairs.Payloads {
 			add(fsm.EventRepair, d)
 		}
+		r.from = repairs.Next
+		compared = repairs.Compared
 	}
 	return compared
 }

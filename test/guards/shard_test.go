@@ -244,6 +244,27 @@ func shardGuards() []guard {
 			test: "TestSuccessorInDoubtIsNotEnded",
 		},
 		{
+			name: "repair/owed", protects: "A repair doesn't undo an event that only the old session has brought so far.",
+			file: "shard/protocol/owner_repair.go",
+			cut:  " || o.view.Owes > 0 {",
+			with: " {",
+			test: "TestRepairWaitsForOwedEvents",
+		},
+		{
+			name: "repair/missed", protects: "A fresh cache that has missed an event repairs nothing.",
+			file: "shard/protocol/owner_repair.go",
+			cut:  "hasMissed := !r.isOver &&",
+			with: "hasMissed := false &&",
+			test: "TestRepairThatMissedAnEventTakesAnotherSession",
+		},
+		{
+			name: "repair/sequence", protects: "A late repair doesn't undo the events that were committed before it.",
+			file: "fsm/repair.go",
+			cut:  "case sh.C != c.C:",
+			with: "case sh.C < 0:",
+			test: "TestGuards/repair",
+		},
+		{
 			name: "silence/others", protects: "A bot that sleeps at night isn't taken for one that Discord has stopped telling of something.",
 			file: "shard/silence/silence.go",
 			cut:  " &&\n\t\t\tw.othersGet(now, s, kind)",

@@ -151,12 +151,12 @@ func TestVersionWithMoreIntentsKnowsAllMembers(t *testing.T) {
 		var intents atomic.Uint64
 		intents.Store(uint64(discord.IntentsDefault))
 		var guild atomic.Uint64
-		knownAtFirstEvent := make(chan int, 1)
+		knownAtFirstEvent := make(chan testworker.CachedGuild, 1)
 		c := clusterWithWorker(t, func(p *testworker.Process) {
 			asked := discord.Intents(intents.Load())
 			report := sync.OnceFunc(func() {
 				cached, _ := p.Cache.Guild(discord.Snowflake(guild.Load()))
-				knownAtFirstEvent <- len(cached.Roles)
+				knownAtFirstEvent <- cached
 			})
 			p.Serve(asked, func(*testworker.Event) error {
 				if asked == discord.IntentsAll {
@@ -174,7 +174,7 @@ func TestVersionWithMoreIntentsKnowsAllMembers(t *testing.T) {
 		c.Say(0, "before the repair")
 		restart.Wait()
 		truth, _ := c.Sim.Truth(id)
-		if known := <-knownAtFirstEvent; known != truth.MemberCount {
+		if known := len((<-knownAtFirstEvent).Roles); known != truth.MemberCount {
 			t.Errorf("the worker knows %d of %d members", known, truth.MemberCount)
 		}
 		c.hasPresences(id)

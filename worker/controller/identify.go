@@ -118,14 +118,7 @@ func (c *Copy) setOrigin(startPos uint64, intents discord.Intents, lacksAddon bo
 		c.Fail("the worker's pending events were dropped while it was starting")
 		return protocol.ErrStopped
 	}
-	// The repairs that wait correct what was wrong at startPos already, and the program's ready listener needs them.
-	var repairs []*fsm.Entry
-	c.host.o.Backend.View(func(s *fsm.State) {
-		if b := s.Bot(bot); b != nil {
-			repairs = b.RepairsAfter(startPos)
-		}
-	})
-	guilds := past.With(repairs).Cache()
+	guilds := past.With(c.earlyRepairs(startPos)).Cache()
 	c.runs.noteIdentify(intents, guilds)
 	c.host.input(func() { c.noteIntents(intents) })
 

@@ -1,0 +1,25 @@
+package controller
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+)
+
+func TestRepairKnowsWhatEarlierEventsChange(t *testing.T) {
+	first, second := &fsm.Entry{Type: fsm.EventRepair, Guild: 1}, &fsm.Entry{Type: fsm.EventRepair, Guild: 2}
+	got := repairsAmong(slices.Values([]*fsm.Entry{
+		{Type: discord.EventMessageCreate, Guild: 1},
+		{Type: discord.EventGuildMemberUpdate, Guild: 2},
+		{Type: discord.EventPresenceUpdate, Guild: 1},
+		first,
+		second,
+		{Type: discord.EventGuildMemberAdd, Guild: 1},
+	}))
+	want := []waitingRepair{{entry: first, presencesChanged: true}, {entry: second, membersChanged: true}}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
