@@ -249,3 +249,56 @@ func TestWorkerOfAnotherHostAnswersWithoutAKey(t *testing.T) {
 		l.wantRequests("0 late | POST /interactions/{id}/{token}/callback 200 0")
 	})
 }
+
+// expiredUsers is a Discord that refuses every request with an Authorization, except those of one user.
+type expiredUsers struct{}
+
+func (expiredUsers) RoundTrip(r *http.Request) (*http.Response, error) {
+	status := http.StatusUnauthorized
+	if shown := r.Header.Get("Authorization"); shown == "" || shown == "Bearer valid" {
+		status = http.StatusOK
+	}
+	return &http.Response{StatusCode: status, Header: http.Header{}, Body: http.NoBody}, nil
+}
+
+func TestExpiredTokensOfUsersStopNoOtherRequests(t *testing.T) {
+	onPlainWorker(t, "a dashboard", func(l *lateBed) {
+		trip, err := rest.New(rest.Options{
+			BaseURL: "http://discord.example/api/v10", Transport: expiredUsers{}, Token: l.discord.Token,
+		})
+		if err != nil {
+			l.t.Fatal(err)
+		}
+		defer trip.Close()
+		l.node.trip = trip
+		asUser := func(token string) string {
+			return l.node.sendWithoutKey("GET", "/api/v10/users/@me", "Authorization", "Bearer "+token)
+		}
+		refused := 0
+		for ; refused < 2000 && asUser(fmt.Sprint("expired", refused)) == "401"; refused++ {
+			if refused == 500 {
+				l.want("a valid user", asUser("valid"), "200")
+			}
+		}
+		if refused < 1000 || refused == 2000 {
+			l.t.Errorf("Discord has refused %d requests", refused)
+		}
+		l.want("one more user", asUser("expired"), "429 refused_tokens")
+		l.want("a webhook", l.node.sendWithoutKey("POST", "/api/v10/webhooks/5/token"), "200")
+		l.want("a login", l.node.sendWithoutKey("POST", "/api/v10/oauth2/token"), "200")
+	})
+}
+
+// A program without an add-on may send such requests before it logs in, and until then looks like one with an add-on.
+func TestStartingCopyNeedsNoKeyUntilItsAddonLinks(t *testing.T) {
+	onBed(t, bedOptions{guilds: 1}, func(t *testing.T, b *bed) {
+		n := b.nodes[0]
+		start := n.supervise(bedSecret, link.Settings{}).expect(link.OpStart)
+		before := n.sendWithoutKey("GET", "/api/v10/sticker-packs")
+		n.greet(link.PathAddon, start.Key, link.Message{Library: "none"})
+		after := n.sendWithoutKey("GET", "/api/v10/sticker-packs")
+		if before == unauthorized || after != unauthorized {
+			t.Errorf("it gets %s before the link, and %s after it", before, after)
+		}
+	})
+}

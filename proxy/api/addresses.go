@@ -19,15 +19,29 @@ const (
 	strangerEvery = 3 * time.Second
 )
 
+// rate is how many failures an address may have: a burst, and then one at each interval.
+type rate struct {
+	burst    int
+	interval time.Duration
+}
+
+var (
+	strangerRate = rate{strangerBurst, strangerEvery}
+	// userRate is for users' access tokens, which expire in the normal course of things. It allows 1,600 refusals in
+	// ten minutes, and Discord bans an address at 10,000.
+	userRate = rate{1000, time.Second}
+)
+
 // addresses is what the server remembers about remote addresses. It reads no clock.
 //
-// Failures are limited as in a leaky bucket: one failure is forgiven every strangerEvery, and the tables have the time
+// Failures are limited as in a leaky bucket: one failure is forgiven at each interval, and the tables have the time
 // at which all of an address's failures will be forgiven.
 type addresses struct {
 	mu      sync.Mutex          // guards what follows
 	keys    *recent[addressKey] // the last valid key that each address has presented
 	wrong   *recent[time.Time]  // for wrong keys
 	refused *recent[time.Time]  // for tokens of interactions and webhooks that Discord has refused
+	users   *recent[time.Time]  // for users' access tokens that Discord has refused
 }
 
 // addressKey is a key that an address has shown.
@@ -39,7 +53,7 @@ type addressKey struct {
 func newAddresses() *addresses {
 	return &addresses{
 		keys: newRecent[addressKey](maxAddresses), wrong: newRecent[time.Time](maxAddresses),
-		refused: newRecent[time.Time](maxAddresses),
+		refused: newRecent[time.Time](maxAddresses), users: newRecent[time.Time](maxAddresses),
 	}
 }
 
@@ -62,28 +76,39 @@ func (a *addresses) keyOf(addr netip.Prefix, now time.Time) (hash [32]byte, ok b
 func (a *addresses) fail(addr netip.Prefix, now time.Time) time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return count(a.wrong, addr, now)
+	return strangerRate.count(a.wrong, addr, now)
 }
 
-// refuse counts an interaction or webhook token that Discord refused. These are counted apart from wrong keys, which
-// anyone can send and which must not stop a client at the same address from answering interactions.
-func (a *addresses) refuse(addr netip.Prefix, now time.Time) {
+// refuse counts a token that Discord refused. These are counted apart from wrong keys, which anyone can send and which
+// must not stop a client at the same address from answering interactions.
+func (a *addresses) refuse(addr netip.Prefix, isOfUser bool, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	count(a.refused, addr, now)
+	table, limit := a.refusalsOf(isOfUser)
+	limit.count(table, addr, now)
 }
 
 // refusedFor returns how long an address must wait before it sends such a token again, or 0.
-func (a *addresses) refusedFor(addr netip.Prefix, now time.Time) time.Duration {
+func (a *addresses) refusedFor(addr netip.Prefix, isOfUser bool, now time.Time) time.Duration {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	_, wait := due(a.refused, addr, now)
+	table, limit := a.refusalsOf(isOfUser)
+	_, wait := limit.due(table, addr, now)
 	return wait
 }
 
+// refusalsOf returns the table and the rate for a kind of token. Users' access tokens have their own, so that expired
+// ones don't stop the bot's webhooks, or the requests that renew them. addresses.mu is held.
+func (a *addresses) refusalsOf(isOfUser bool) (*recent[time.Time], rate) {
+	if isOfUser {
+		return a.users, userRate
+	}
+	return a.refused, strangerRate
+}
+
 // count records a failure of an address, unless the address is over its rate. It returns the wait, or 0.
-func count(of *recent[time.Time], addr netip.Prefix, now time.Time) time.Duration {
-	forgiven, wait := due(of, addr, now)
+func (r rate) count(of *recent[time.Time], addr netip.Prefix, now time.Time) time.Duration {
+	forgiven, wait := r.due(of, addr, now)
 	if wait == 0 {
 		of.put(addr, forgiven)
 	}
@@ -92,13 +117,13 @@ func count(of *recent[time.Time], addr netip.Prefix, now time.Time) time.Duratio
 
 // due returns what one more failure of an address would mean: when all its failures would be forgiven, and how long the
 // address has to wait until its rate allows that failure.
-func due(of *recent[time.Time], addr netip.Prefix, now time.Time) (forgiven time.Time, wait time.Duration) {
+func (r rate) due(of *recent[time.Time], addr netip.Prefix, now time.Time) (forgiven time.Time, wait time.Duration) {
 	forgiven, _ = of.get(addr)
 	if forgiven.Before(now) {
 		forgiven = now
 	}
-	forgiven = forgiven.Add(strangerEvery)
-	return forgiven, max(0, forgiven.Sub(now)-strangerBurst*strangerEvery)
+	forgiven = forgiven.Add(r.interval)
+	return forgiven, max(0, forgiven.Sub(now)-time.Duration(r.burst)*r.interval)
 }
 
 // recent is a bounded map that evicts the least recently written key.

@@ -40,6 +40,12 @@ func isOAuth2(authorization string) bool {
 	return hasScheme && !trust.LooksLikeClientKey(credential)
 }
 
+// hasUsersToken reports whether a request without a key has a user's access token.
+func hasUsersToken(r *http.Request) bool {
+	scheme, _, _ := strings.Cut(r.Header.Get("Authorization"), " ")
+	return strings.EqualFold(scheme, "Bearer")
+}
+
 // keyless authenticates a request that has no valid key. It tries three things in order: the path has the token of a
 // known interaction; the request's address is trusted for such a request; the interaction arrives at this node within a
 // short wait.
@@ -54,7 +60,7 @@ func (h *Handler) keyless(
 		}
 	}
 	if c.Client, ok = h.senderAtAddress(r, route, addr, now); ok {
-		if wait := h.addresses.refusedFor(addr, now); wait > 0 {
+		if wait := h.addresses.refusedFor(addr, hasUsersToken(r), now); wait > 0 {
 			return client{}, false, tooMany(wait, "refused_tokens",
 				"Discord has refused too many of the requests without a key from this address")
 		}
@@ -98,6 +104,6 @@ func fromBrowser(h http.Header) bool { return h.Get("Origin") != "" || h.Get("Se
 func (h *Handler) noteKeyless(r *http.Request, c client, status int) {
 	refused := status == http.StatusUnauthorized || status == http.StatusForbidden
 	if c.vouched && refused {
-		h.addresses.refuse(authlimit.NetOf(r.RemoteAddr), time.Now())
+		h.addresses.refuse(authlimit.NetOf(r.RemoteAddr), hasUsersToken(r), time.Now())
 	}
 }
