@@ -71,26 +71,42 @@ func (h *Host) ProgramAt(r *http.Request) (c clients.Client, ok bool) {
 	return c, ok
 }
 
-// programAt is ProgramAt for the programs of one bot, or of any if bot is "". Of several copies it takes the newest,
-// which is the least likely to be stopping. Host.mu is held.
+// programAt is ProgramAt for the programs of one bot, or of any if bot is "". Nothing tells which of several
+// programs has sent the request. So it takes a stopping copy, whose requests may be refused, only if there is no other
+// program. Host.mu is held.
 func (h *Host) programAt(from source, bot string) (clients.Client, bool) {
 	isOfBot := func(name string) bool { return bot == "" || name == bot }
-	var newest *Copy
+	var serving, stopping *Copy
 	for _, c := range h.copies {
-		isNewer := newest == nil || c.addedAt.After(newest.addedAt)
-		if isNewer && isOfBot(c.ref.Bot) && c.sendsWithoutKeyFrom(from) {
-			newest = c
+		if !isOfBot(c.ref.Bot) || !c.sendsWithoutKeyFrom(from) {
+			continue
+		}
+		if c.haltedAt.IsZero() {
+			serving = newerOf(serving, c)
+		} else {
+			stopping = newerOf(stopping, c)
 		}
 	}
-	if newest != nil {
-		return newest.client(), true
+	if serving != nil {
+		return serving.client(), true
 	}
 	for _, exec := range h.execs {
 		if from == h.ownSource && isOfBot(exec.Bot) {
 			return exec, true
 		}
 	}
+	if stopping != nil {
+		return stopping.client(), true
+	}
 	return clients.Client{}, false
+}
+
+// newerOf returns the copy that was added later. a may be nil. Host.mu is held.
+func newerOf(a, b *Copy) *Copy {
+	if a == nil || b.addedAt.After(a.addedAt) {
+		return b
+	}
+	return a
 }
 
 // sendsWithoutKeyFrom reports whether the copy is a worker's, has no add-on, and runs at a source. Host.mu is held.
