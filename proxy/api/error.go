@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/botnode/botnode/discord/rest"
@@ -30,6 +31,7 @@ type apiError struct {
 	after  time.Duration // of a 429
 	scope  rest.Scope    // of a 429
 	global bool          // of a 429
+	bucket string        // of a 429; see forLibrary
 	hangUp bool          // close the connection after the answer
 }
 
@@ -158,6 +160,19 @@ func toAPIError(err error, repeatable bool) *apiError {
 	}
 }
 
+// forLibrary returns the error as a library needs it. disgo waits after a 429 only if that names a bucket, as Discord's
+// do unless they are global or a ban. No other library gets the made-up name: discord.js, discord.py and hikari wait
+// without it, and would move the route to that bucket.
+func (e *apiError) forLibrary(userAgent string) *apiError {
+	isOfRoute := e.scope == rest.ScopeUser || e.scope == rest.ScopeShared
+	if !isOfRoute || !strings.Contains(userAgent, "disgoorg/disgo") {
+		return e
+	}
+	named := *e
+	named.bucket = "botnode"
+	return &named
+}
+
 // write answers with the error. The response's header must not have been sent yet.
 func (e *apiError) write(w http.ResponseWriter) {
 	h := w.Header()
@@ -195,6 +210,9 @@ func (e *apiError) limited(h http.Header) map[string]any {
 		h.Del("X-RateLimit-Reset-After")
 		h.Del("X-RateLimit-Scope")
 		h.Del("Via")
+	}
+	if e.bucket != "" {
+		h.Set("X-RateLimit-Bucket", e.bucket)
 	}
 	if e.global {
 		h.Set("X-RateLimit-Global", "true")

@@ -83,6 +83,24 @@ func Test429(t *testing.T) {
 	}
 }
 
+func TestOnlyDisgoGetsABucketInA429(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		st := onHandler(t, func(http.ResponseWriter, *http.Request) {})
+		for range 2 * strangerBurst {
+			st.do("GET", "/api/v10/users/@me", nil, "Authorization", "Bot nobody")
+		}
+		for userAgent, want := range map[string]string{
+			"DiscordBot (https://github.com/disgoorg/disgo, v0.19.6)": "botnode",
+			"DiscordBot (https://discord.js.org, 2.6.0)":              "",
+		} {
+			g := st.do("GET", "/api/v10/users/@me", nil, "Authorization", "Bot nobody", "User-Agent", userAgent)
+			if g.status != 429 || g.header.Get("X-RateLimit-Bucket") != want {
+				t.Errorf("%s: %d %v", userAgent, g.status, g.header)
+			}
+		}
+	})
+}
+
 // discord.py raises an error for a 429 without Via, and both libraries stop all requests after a global one.
 func TestBanLooksLikeCloudflares(t *testing.T) {
 	t.Parallel()

@@ -124,7 +124,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if e := h.forward(a, r); e != nil {
 		h.noteRefusal(a, r, e)
 		a.deadline()
-		e.write(a)
+		e.forLibrary(r.UserAgent()).write(a)
 	}
 }
 
