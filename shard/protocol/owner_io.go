@@ -376,7 +376,9 @@ func (in Answered) step(o *Owner, now Time) {
 		o.permitRelease.scheduleRetry(now + o.Timing.Ask)
 	case o.inflight != nil && in.ID == o.inflight.id:
 		switch {
-		case in.TooLarge && (o.skipOversized() || o.skipOversizedRepair()):
+		case in.TooLarge && o.skipOversized():
+			return
+		case in.TooLarge && o.skipOversizedRepair():
 			return
 		case in.TooLarge:
 			o.inflight.scheduleRetry(now + largeRetry)

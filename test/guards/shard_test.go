@@ -223,7 +223,7 @@ func shardGuards() []guard {
 		},
 		{
 			name: "succession/guilds", protects: "No session takes over while it lacks a guild that the old one has events of.",
-			file: "shard/protocol/successor.go",
+			file: "shard/protocol/successor_compare.go",
 			cut:  "if n.awaitedGuilds[e.Guild] && n.loading() {",
 			with: "if false {",
 			test: "TestSuccessorWaitsForItsGuilds/the_guild_has_events",
