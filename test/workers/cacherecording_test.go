@@ -93,7 +93,11 @@ func withMemberOf(e richguilds.Event, guild []byte, updates bool) []byte {
 	case updates:
 		members[i] = jsonscan.Merge(nil, members[i], member, nil)
 	}
-	return withFields(guild, map[string]any{"members": members, "member_count": len(members)})
+	users := map[string]bool{} // Discord has listed a member in voice twice
+	for _, m := range members {
+		users[textAt(m, "user", "id")] = true
+	}
+	return withFields(guild, map[string]any{"members": members, "member_count": len(users)})
 }
 
 // withEvent returns a guild with a new thread, or a channel's new last message.

@@ -44,7 +44,8 @@ def plain(value, parents=()):
         return [plain(element, parents) for element in value]
     fields = {"class": type(value).__name__}
     if hasattr(value, "discriminator") and any(type(parent).__name__ == "Message" for parent in parents):
-        return {**fields, "id": value.id}
+        # A Member in place of a User does no harm, so only the lack of one is marked.
+        return {"id": value.id, "is_no_member": None if hasattr(value, "roles") else True}
     for name in attributes(value):
         field = getattr(value, name, None)
         if name == "channel":
