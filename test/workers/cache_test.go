@@ -92,9 +92,9 @@ func testCaches(t *testing.T, read func(*testing.T) guildData) {
 				x.startControl("running")
 				x.compare("at the start", "running", "running")
 				x.playEvents()
-				x.compare("after the events", "running", "running")
-				x.restart()
 				x.startControl("restarted")
+				x.compare("after the events", "restarted", "running") // it may lack nothing of the running one
+				x.restart()
 				x.compare("after a restart", "running", "restarted")
 				x.wantModeratorsRoles()
 				x.loseNode()

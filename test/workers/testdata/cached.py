@@ -13,7 +13,7 @@ lib = importlib.import_module(sys.argv[1])
 if cachedump.DISCORD_URL:
     api = cachedump.DISCORD_URL + "/api/v10"
     lib.http.Route.BASE = api
-    lib.http.Route.API_BASE_URL = api  # its name in py-cord
+    lib.http.Route.base = api  # its name in py-cord
     lib.gateway.DiscordWebSocket.DEFAULT_GATEWAY = yarl.URL(cachedump.DISCORD_URL).with_scheme("ws")
 
 client = lib.Client(intents=lib.Intents._from_value(cachedump.INTENTS))
