@@ -3,7 +3,6 @@
 package workers
 
 import (
-	"encoding/json"
 	"fmt"
 	"regexp"
 	"slices"
@@ -26,21 +25,33 @@ type guildData struct {
 }
 
 func richData(*testing.T) guildData {
-	const eve = "1480898012799565830" // loses a role, and writes nothing among the events
 	data := guildData{
 		ready: richguilds.Ready(), before: richguilds.Before(), after: richguilds.After(),
 		events: richguilds.Events(), later: richguilds.Later(),
 	}
-	guild := data.before[0]
-	data.moderator = textAt(guild, "id") + "/" + eve
-	members := listAt(guild, "members")
-	member := members[slices.IndexFunc(members, func(m json.RawMessage) bool { return textAt(m, "user", "id") == eve })]
-	written := data.events[0]
-	written.Data = withFields(written.Data, map[string]any{
-		"id": idAt(richguilds.Present()), "author": fieldsOf(member)["user"], "member": member,
-	})
-	data.events = slices.Insert(data.events, 0, written)
+	data.addModerator()
 	return data
+}
+
+// addModerator gives a member a role at first. He writes, and loses it. No other event is about him.
+func (data *guildData) addModerator() {
+	const guildIndex, memberIndex = 2, 40
+	guild := data.before[guildIndex]
+	id := textAt(guild, "id")
+	members := listAt(guild, "members")
+	member := members[memberIndex]
+	role := textAt(listAt(guild, "roles")[1], "id")
+	members[memberIndex] = withFields(member, map[string]any{"roles": []string{role}})
+	data.before[guildIndex] = withFields(guild, map[string]any{"members": members})
+	data.moderator = id + "/" + textAt(member, "user", "id")
+
+	written := withFields(data.events[0].Data, map[string]any{
+		"id": idAt(richguilds.Present()), "guild_id": id, "channel_id": textAt(listAt(guild, "channels")[0], "id"),
+		"author": fieldsOf(member)["user"], "member": members[memberIndex], "mentions": []any{},
+	})
+	data.events = slices.Insert(data.events, 0,
+		richguilds.Event{Type: discord.EventMessageCreate, Data: written},
+		richguilds.Event{Type: discord.EventGuildMemberUpdate, Data: withFields(member, map[string]any{"guild_id": id})})
 }
 
 const discordEpoch = 1420070400000

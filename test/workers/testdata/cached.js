@@ -39,7 +39,7 @@ async function dump() {
   if (FETCH) {
     const [guild, user] = FETCH.split('/');
     const member = await client.guilds.cache.get(guild).members.fetch({ user, cache: false });
-    cache.fetched = member._roles;
+    cache.fetched = JSON.stringify(member._roles);
   }
   fs.writeFileSync(`${NAME}.cache`, JSON.stringify(cache));
 }

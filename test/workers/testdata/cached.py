@@ -32,7 +32,7 @@ async def on_ready():
 async def fetch_roles(guild_id, user_id):
     guild = client.get_guild(int(guild_id))
     member = guild.get_member(int(user_id)) or await guild.fetch_member(int(user_id))
-    return [role.id for role in member.roles]
+    return str([role.id for role in member.roles])
 
 
 @client.event

@@ -19,7 +19,7 @@ from .follow import count_failure, follow_tasks
 from .guilds import FirstGuilds
 from .joins import Joins
 from .link import Link, warn
-from .members import MemberLists, drop_what_is_gone, update_users
+from .members import MemberLists, drop_what_is_gone, is_sent_again, update_users
 from .pace import Pace
 from .ready import Ready, watch_start
 from .replay import replay
@@ -71,7 +71,7 @@ class Gateway:
         follow_tasks(self.tracker.loop)
         if name == "GUILD_DELETE" and not data.get("unavailable"):
             self._joins.leave(int(data["id"]))
-        if name == "GUILD_CREATE":
+        if name == "GUILD_CREATE" and is_sent_again(self._state, data):
             drop_what_is_gone(self._state, data)
             update_users(self._state, data)
         if name == "GUILD_MEMBERS_CHUNK" and self._member_lists.is_checking(int(data["guild_id"])):

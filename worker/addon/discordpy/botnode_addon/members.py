@@ -24,9 +24,15 @@ _LISTS = (
 )
 
 
+def is_sent_again(state: Any, data: Any) -> bool:
+    """Reports whether the library has had the guild of a GUILD_CREATE before, and not just its id from READY."""
+    guild = getattr(state, "_guilds", {}).get(int(data["id"]))
+    return guild is not None and bool(guild.name)
+
+
 def drop_what_is_gone(state: Any, data: Any) -> None:
     """Removes from a known guild what its GUILD_CREATE doesn't list."""
-    guild = getattr(state, "_guilds", {}).get(int(data["id"]))
+    guild = state._guilds[int(data["id"])]
     for field, attribute, key in _LISTS:
         cached = getattr(guild, attribute, None)
         if cached and (field in data):
