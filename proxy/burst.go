@@ -122,8 +122,7 @@ const maxBurstMembers = 5000
 func (b *burst) view(guild discord.Snowflake, s *session) cache.GuildView {
 	hasMembers := s.intents.Has(discord.IntentGuildMembers)
 	hasPresences := s.intents.Has(discord.IntentGuildPresences)
-	object, _ := b.frozen.Guild(guild)
-	members, _ := jsonscan.Int(jsonscan.Get(object, "member_count"))
+	members := memberCount(b.frozen, guild)
 	isSmall := members <= s.largeThreshold
 	// A library that gets all members needn't ask for them, guild by guild, at 110 requests a minute.
 	allAreCached := members <= maxBurstMembers && b.frozen.MembersComplete(guild)
@@ -145,6 +144,13 @@ func (b *burst) view(guild discord.Snowflake, s *session) cache.GuildView {
 		v.Members = cache.AllMembers
 	}
 	return v
+}
+
+// memberCount returns a cached guild's member_count.
+func memberCount(ca *cache.Cache, guild discord.Snowflake) int64 {
+	object, _ := ca.Guild(guild)
+	members, _ := jsonscan.Int(jsonscan.Get(object, "member_count"))
+	return members
 }
 
 // fewMembers reports whether a guild's cached members fit into the burst.

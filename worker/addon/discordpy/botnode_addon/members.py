@@ -76,6 +76,10 @@ class MemberLists:
     def _receive_guild(self, data: Any) -> Any:
         """Replaces the library's function that stores the guild of a GUILD_CREATE."""
         guild = self._get_create_guild(data)
+        # The node marks a guild as large if it lacks some members, so that the library asks for them. The library
+        # itself goes only by their number.
+        if data.get("large"):
+            guild._large = True
         listed = {int(member["user"]["id"]) for member in data.get("members", ())}
         if unlisted := {member.id: member for member in guild.members if member.id not in listed}:
             self._unlisted[guild.id] = unlisted

@@ -60,6 +60,7 @@ WANTED: dict[str, tuple[str, ...]] = {
         f"{_STATE}.process_chunk_requests",
         f"_users in {_STATE}.store_user",
         "Guild._add_member",
+        "Guild._large",
         "Guild._remove_member",
         "User._update",
     ),
