@@ -254,6 +254,10 @@ func (f *repairFinder) unverifyUnlisted() {
 	f.out.addField("listed_members", append(ids, ']'))
 }
 
+// listEvents names the event that replaces a guild's list of a kind. discord.py has a second list, of all guilds, from
+// which a GUILD_UPDATE removes nothing.
+var listEvents = [kindCount]string{Emojis: "GUILD_EMOJIS_UPDATE", Stickers: "GUILD_STICKERS_UPDATE"}
+
 // guildItself repairs the guild's own fields, and the lists that a GUILD_UPDATE has. It comes last, and has the number
 // of members, because a library counts the members that are removed.
 func (f *repairFinder) guildItself(membersAreResized bool) {
@@ -267,6 +271,9 @@ func (f *repairFinder) guildItself(membersAreResized bool) {
 	for _, kind := range lists {
 		changes := f.compare(kind)
 		needsUpdate = needsUpdate || !changes.isEmpty()
+		if name := listEvents[kind]; name != "" && len(changes.deleted) > 0 {
+			f.out.addEvent(name, object(kind.String(), f.fresh.appendList(nil, kind, f.out.guild, showAll)))
+		}
 	}
 	if needsUpdate {
 		// Each session has its own "large".

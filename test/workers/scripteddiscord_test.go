@@ -45,6 +45,8 @@ type scriptedSession struct {
 
 	frames [][]byte // all events, for a RESUME
 	conn   *scriptedConn
+	// missesEvents means that play leaves the session out.
+	missesEvents bool
 }
 
 func newScriptedDiscord(s *site, ready []byte, guilds [][]byte) *scriptedDiscord {
@@ -92,13 +94,22 @@ func (d *scriptedDiscord) play(events []richguilds.Event, guilds [][]byte) {
 		}
 		for _, s := range d.sessions {
 			switch {
-			case !s.owns(guild) || !e.Reaches(s.Intents):
+			case !s.owns(guild) || !e.Reaches(s.Intents) || s.missesEvents:
 			case e.Type == discord.EventGuildCreate:
 				s.sendGuild(e.Data)
 			default:
 				s.send(e.Type, e.Data)
 			}
 		}
+	}
+}
+
+// withholdEvents keeps all further events from the present sessions.
+func (d *scriptedDiscord) withholdEvents() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, s := range d.sessions {
+		s.missesEvents = true
 	}
 }
 
