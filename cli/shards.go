@@ -38,7 +38,8 @@ func (a shardCommands) renew() *cobra.Command {
 	c := &cobra.Command{
 		Use: "renew N", Short: "Replace a shard's gateway session with a new one", Args: exactly("N"),
 		Long: "Start a new session for a shard, for example if the current one is missing events. " +
-			"Its guilds then repair the cache.\n\n" +
+			"Its guilds then repair the cache. " +
+			"For a worker's list of members, run `botnode restart` afterwards.\n\n" +
 			"The two sessions overlap for a few seconds, so that no event is lost or handled twice. " +
 			"This uses one of Discord's daily session starts. A shard that isn't connected starts its new session " +
 			"immediately; events sent in the meantime are lost, and a gap is recorded.",

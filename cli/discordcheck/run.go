@@ -76,6 +76,9 @@ func Run(ctx context.Context, o Options) error {
 // prepare finds mistakes in the setup, so that they aren't reported as Discord's.
 func (c *checker) prepare(ctx context.Context) error {
 	bot, err := c.api.do(ctx, http.MethodGet, "/gateway/bot", nil)
+	if refusalOf(err).status == http.StatusNotFound {
+		return withCure(err, "check --discord-api, which ends in /api/v10")
+	}
 	if err != nil {
 		return withCure(err, "copy the token from the application's Bot page")
 	}

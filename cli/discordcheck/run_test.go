@@ -320,6 +320,7 @@ func TestMistakesInTheSetup(t *testing.T) {
 		},
 		"isn't in a server":     respond("GET", "/channels/", 200, `{"type":1}`),
 		"isn't Discord's":       respond("GET", "/gateway/bot", 200, "<html>"),
+		"ends in /api/v10":      respond("GET", "/gateway/bot", 404, `{"code":0}`),
 		"only 3 session starts": respond("GET", "/gateway/bot", 200, `{"session_start_limit":{"remaining":3}}`),
 	} {
 		simtest.Sub(t, want, func(t *testing.T) {
