@@ -151,6 +151,9 @@ func (p *printer) printErrorGroup(g *api.ErrorGroup) {
 	if text := usersByRelease(g); text != "" {
 		fields = append(fields, [2]any{"releases", text})
 	}
+	if isRefusedToken(g) {
+		fields = append(fields, [2]any{"hint", hintRefusedToken})
+	}
 	p.printFields(fields)
 	for _, text := range []string{g.Latest.Error, g.Latest.Stack} {
 		if text != "" {
@@ -167,6 +170,14 @@ func (p *printer) printErrorGroup(g *api.ErrorGroup) {
 	if g.Latest.Pos != 0 {
 		p.printf("\n`botnode why %d` tells the story of its latest event\n", g.Latest.Pos)
 	}
+}
+
+const hintRefusedToken = "take the token from DISCORD_TOKEN wherever the bot makes a client; " +
+	"a node doesn't accept the bot's own token"
+
+// isRefusedToken reports whether a group is that of the proxy's error client_key.
+func isRefusedToken(g *api.ErrorGroup) bool {
+	return g.Kind == api.ErrorRefused && strings.HasSuffix(g.Latest.Message, "(client_key)")
 }
 
 // usersByRelease says how many users have met an error in each release. It returns "" if nothing was deployed.

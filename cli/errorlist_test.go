@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/diagnostics/story"
@@ -34,4 +36,18 @@ func TestErrorsCountTheBotAsNoUser(t *testing.T) {
 			t.Errorf("the errors of one user and of the bot, %d, count as those of %d users", self, users)
 		}
 	})
+}
+
+func TestGroupOfRefusedTokensHasAHint(t *testing.T) {
+	for title, wantsHint := range map[string]bool{
+		"botnode refused GET /gateway/bot with 401: no key (client_key)": true,
+		"Discord refused GET /users/@me: 401 with code 0":                false,
+	} {
+		var out strings.Builder
+		g := api.ErrorGroup{Kind: api.ErrorRefused, Latest: api.Happening{Message: title}}
+		(&printer{out: &out}).printErrorGroup(&g)
+		if strings.Contains(out.String(), "take the token from DISCORD_TOKEN") != wantsHint {
+			t.Errorf("got\n%s", &out)
+		}
+	}
 }

@@ -8,7 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/diagnostics/story"
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -87,5 +89,56 @@ func TestNodesRefusalsAreRecorded(t *testing.T) {
 		l.faulty[0].intercept(func(string) error { return nil })
 		l.finish()
 		wantRefusals(l.t, &l.node.stories)
+	})
+}
+
+// errorsWithoutAddon returns the end and the error of each run that is recorded for a worker without an add-on.
+func (r *recorded) errorsWithoutAddon() (out []string) {
+	synctest.Wait()
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, record := range r.records {
+		for _, run := range record.Runs {
+			if run.NoAddon && record.Event.Type == discord.EventInteractionCreate {
+				out = append(out, fmt.Sprintf("%s: %s", run.End, run.Err))
+			}
+		}
+	}
+	return out
+}
+
+func TestUnansweredCommandGetsTheRefusalDuringItsWait(t *testing.T) {
+	onPlainWorker(t, "another token", func(l *lateBed) {
+		l.node.sendWithoutKey("GET", "/api/v10/users/@me", "Authorization", "Bot secret")
+		l.pass(10 * time.Second)
+		l.arrive("command") // it comes after the refusal
+		l.program.gets(" INTERACTION_CREATE")
+		l.pass(10 * time.Second)
+		const refusal = "GET /users/@me %s401: " +
+			"it has neither the key from DISCORD_TOKEN nor a known interaction's token (client_key)"
+		want := []string{"done: ", "late: botnode refused " + fmt.Sprintf(refusal, "with status "), "done: "}
+		if got := l.node.stories.errorsWithoutAddon(); !slices.Equal(got, want) {
+			l.t.Errorf("recorded are\n%q, want\n%q", got, want)
+		}
+		wantRefusals(l.t, &l.node.stories) // or the list of errors would count it twice
+		wantRefusals(l.t, &l.node.errors, fmt.Sprintf(refusal, ""), "unanswered", "unanswered")
+	})
+}
+
+func TestExitAfterARefusedTokenNamesTheCure(t *testing.T) {
+	onBed(t, bedOptions{nodes: 1, guilds: 1}, func(t *testing.T, b *bed) {
+		n := b.nodes[0]
+		s := n.supervise(bedSecret, link.Settings{})
+		start := s.expect(link.OpStart)
+		n.sendWithoutKey("GET", "/api/v10/gateway/bot", "Authorization", "Bot secret")
+		_ = s.conn.Send(link.Message{Op: link.OpEnded, Copy: start.Copy, Why: "exit status 1: 401"})
+		lastCrash := func() string {
+			worker := n.worker()
+			return worker.LastCrash()
+		}
+		wait.Until(t, "the crash", func() bool { return strings.Contains(lastCrash(), "401") })
+		if got := lastCrash(); !strings.Contains(got, "program's token: take the token from DISCORD_TOKEN") {
+			t.Errorf("the crash is %q", got)
+		}
 	})
 }

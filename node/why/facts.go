@@ -209,6 +209,9 @@ func (r *run) hasFailed() bool {
 	return r.End == story.Failed || r.End == story.Panicked || r.End == story.TimedOut || r.End == story.DeadLetter
 }
 
+// isRefusalMeanwhile reports whether the record stands for a refused request that may be for another event.
+func (r *run) isRefusalMeanwhile() bool { return r.End == story.Late && r.NoAddon && r.Err != "" }
+
 func succeeded(q *story.Request) bool { return q.Status/100 == 2 }
 
 func inFlight(q *story.Request) bool { return q.Status == 0 && q.Err == "" }

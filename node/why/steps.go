@@ -140,6 +140,9 @@ var endWords = map[story.End]string{
 
 // endWords says how a run has ended.
 func (r *run) endWords() string {
+	if r.End == story.Done && r.NoAddon {
+		return "had read the event"
+	}
 	if r.End == story.Done && len(r.Caught) > 0 {
 		return "caught " + plural.Of(len(r.Caught), "error") + ", and finished"
 	}
@@ -148,10 +151,15 @@ func (r *run) endWords() string {
 
 // lateWords says what a worker has done after the end of its run.
 func (r *run) lateWords() string {
-	if len(r.Caught) > 0 {
-		return "caught an error"
+	switch {
+	case r.isRefusalMeanwhile():
+		return "made a request, perhaps for another event"
+	case r.NoAddon:
+		return "made a request"
+	case len(r.Caught) > 0:
+		return "caught an error after it had returned"
 	}
-	return "made a request"
+	return "made a request after it had returned"
 }
 
 // attempt returns the words that number a run in a sentence, or "" if its handler has had only one attempt. A retry of
@@ -214,7 +222,7 @@ func (f *facts) runStep(r *run) api.Step {
 	case story.Running, story.Queued:
 		s.Message += " " + waitWords[r.WaitsFor]
 	case story.Late:
-		s.Message += " " + r.lateWords() + " after it had returned"
+		s.Message += " " + r.lateWords()
 	case story.Deferred:
 		s.Message = "node " + r.node + " deferred the interaction, since the bot hadn't answered yet"
 	case story.Notified:

@@ -289,6 +289,8 @@ func (env *environment) unanswered(f *facts) api.Verdict {
 		return unknown.say("", "the event is handled by proxy clients, and botnode doesn't record their answers")
 	case len(last) > 0 && f.isInteraction():
 		return f.unansweredInteraction(ran)
+	case f.wasOnlyRead():
+		return handled.say("", "%s got the event, and no request is known to be an answer to it", ran)
 	case len(last) > 0 && len(filters) > 0:
 		return handled.say("", "%s ran and sent no answer; the filter of %s rejected the event",
 			ran, list(filters, who))
@@ -348,13 +350,27 @@ func (t *timer) lostAnnouncement() bool {
 	return t.fired == nil || !t.fired.recorded()
 }
 
+const hintNoAddon = "without an add-on, botnode doesn't see the bot's exceptions: " +
+	"`botnode logs` has what the bot printed, and `botnode errors` its refused requests"
+
+// wasOnlyRead reports whether a worker without an add-on has got the event. Nothing tells what its listeners have done.
+func (f *facts) wasOnlyRead() bool {
+	return slices.ContainsFunc(f.lastRuns(), func(r *run) bool { return r.NoAddon })
+}
+
 // unansweredInteraction explains an interaction whose handlers, which ran names, have returned without an answer.
 func (f *facts) unansweredInteraction(ran string) api.Verdict {
+	if i := slices.IndexFunc(f.runs, (*run).isRefusalMeanwhile); i >= 0 {
+		return nodeRefused.suspect(hintNoAddon, "%s got no answer, and while it waited, %s", f.subject(), f.runs[i].Err)
+	}
 	for _, r := range f.runs {
 		for i := range r.Requests {
 			if q := &r.Requests[i]; q.Deferral && succeeded(q) && r.End != story.Deferred {
-				return noAnswer.say("make the handler send its answer after deferring",
-					"%s deferred its answer, but never sent it", ran)
+				hint := "make the handler send its answer after deferring"
+				if r.NoAddon {
+					hint = hintNoAddon
+				}
+				return noAnswer.say(hint, "%s deferred its answer, but never sent it", ran)
 			}
 		}
 	}
@@ -365,6 +381,9 @@ func (f *facts) unansweredInteraction(ran string) api.Verdict {
 			"`botnode worker status` shows crashes and restarts",
 			"no listener answered %s: its collector or view may have timed out, or ended at a deploy or a crash",
 			f.subject())
+	}
+	if f.wasOnlyRead() {
+		return noAnswer.say(hintNoAddon, "%s read %s, and has sent no answer", ran, f.subject())
 	}
 	return noAnswer.say("send an answer on every code path of the handler", "%s returned without an answer", ran)
 }

@@ -330,3 +330,29 @@ func TestNodesRefusalIsNotBlamedOnTheHandler(t *testing.T) {
 		}
 	}
 }
+
+func TestWorkerWithoutAddonHasOnlyReadItsEvents(t *testing.T) {
+	read := story.Run{Handler: workerHandler, End: story.Done, NoAddon: true}
+	answer := story.Run{Handler: workerHandler, End: story.Late, NoAddon: true, Requests: []story.Request{post(200, 0)}}
+	refusal := story.Run{Handler: workerHandler, End: story.Late, NoAddon: true, Err: "botnode refused POST /x"}
+	for want, f := range map[string]*facts{
+		"answered: ":                        command(read, answer),
+		"handled: the worker got the event": message(read),
+		"no_answer: the worker read /tag create, and has sent no answer":                         command(read),
+		"node_refused?: /tag create got no answer, and while it waited, botnode refused POST /x": command(read, refusal),
+	} {
+		s := quiet().story(f)
+		if got := short(s.Verdict); !strings.HasPrefix(got, want) {
+			t.Errorf("got %s, want %s", got, want)
+		}
+		isUnanswered := f.isInteraction() && s.Verdict.Cause != "answered"
+		if isUnanswered && !strings.Contains(s.Verdict.Hint, "`botnode logs`") {
+			t.Errorf("%s: the hint is %q", want, s.Verdict.Hint)
+		}
+		steps := fmt.Sprint(s.Steps)
+		claimsMore := strings.Contains(steps, "succeeded") || strings.Contains(steps, "returned")
+		if claimsMore || !strings.Contains(steps, "had read the event") {
+			t.Errorf("%s: the steps are %s", want, steps)
+		}
+	}
+}

@@ -37,7 +37,7 @@ func play(steps string) (lines []string) {
 		recorder: caughtLines{"story", &lines}, errors: caughtLines{"list", &lines}, running: map[uint64]*run{},
 		recentEvent: func(uint64) *fsm.Entry { return entry }, hide: redact.New([]string{"hunter22"}),
 	}
-	r.begin(entry, 0)
+	r.begin(entry, 0, false)
 	for step := range strings.SplitSeq(steps, ", ") {
 		switch verb, texts, _ := strings.Cut(step, " "); verb {
 		case link.OpCaught, link.OpError:

@@ -75,6 +75,7 @@ func (r *runs) recordRequest(cause uint64, sent story.Request) {
 	if e := r.recentEvent(cause); e != nil {
 		r.recordLate(e, story.Run{Began: sent.Began, Took: sent.Took, Requests: []story.Request{sent}})
 	} else {
+		r.keepRefusal(sent)
 		r.noteBackgroundRequest(sent)
 	}
 }

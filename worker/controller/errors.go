@@ -73,7 +73,10 @@ func (h *Host) listNeverAnswered(a protocol.NeverAnswered) {
 	record := h.deferralRecord(in.Bot, in.Token)
 	isAnsweredByOther := !in.Answered() && (record.Answered || record.Outcome == deferral.Preceded)
 	if !isAnsweredByOther {
-		h.copies[a.Copy].runs.listWithoutAnswer(h.recentEvent(in.Bot, in.Pos), unansweredByProgram)
+		runs := h.copies[a.Copy].runs
+		e := h.recentEvent(in.Bot, in.Pos)
+		runs.recordRefusalSince(e)
+		runs.listWithoutAnswer(e, unansweredByProgram)
 	}
 }
 

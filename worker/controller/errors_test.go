@@ -41,7 +41,7 @@ func TestWhoseCrash(t *testing.T) {
 	} {
 		var got errorLines
 		r := &runs{recorder: &got, errors: &got, release: 7, running: map[uint64]*run{}}
-		r.begin(&fsm.Entry{Pos: 1}, 0)
+		r.begin(&fsm.Entry{Pos: 1}, 0, false)
 		r.noteMessage(&c.heard)
 		r.noteMessage(&link.Message{Op: link.OpEnded, Stack: calls})
 		r.stop(time.Now(), c.end)

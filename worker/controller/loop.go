@@ -135,7 +135,8 @@ func (h *Host) carryOut(action protocol.Action) {
 	case protocol.NeverAnswered:
 		h.listNeverAnswered(a)
 	case protocol.Began:
-		h.copies[a.Copy].runs.begin(a.Entry, a.Deaths)
+		c := h.copies[a.Copy]
+		c.runs.begin(a.Entry, a.Deaths, c.worker != nil && c.worker.LacksAddon())
 	case protocol.Finished:
 		if c := h.copies[a.Copy]; c != nil { // a gateway connection may outlast its copy
 			c.finishEvent(a)

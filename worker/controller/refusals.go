@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"fmt"
 	"net/http"
 	"time"
 
@@ -23,7 +24,13 @@ type Refusal struct {
 // NoteRefusal records that the proxy has refused a request before Send. Only the request's method and URL are read.
 func (h *Host) NoteRefusal(r Request, refusal Refusal) {
 	c := h.Copy(r.Client)
-	if c == nil || c.runs == nil {
+	if c == nil {
+		return
+	}
+	if c.worker != nil && refusal.Status == http.StatusUnauthorized {
+		h.locked(c.worker.NoteRefusedToken)
+	}
+	if c.runs == nil {
 		return
 	}
 	c.noteRefusedAnswer(r.Request, r.Route)
@@ -69,4 +76,31 @@ func (x *request) withRefusal(observed []story.Request, res *http.Response, err 
 		return observed
 	}
 	return append(observed, refusal.applyTo(x.route.StoryRequest(time.Now())))
+}
+
+// keepRefusal keeps a request for an unknown event for recordRefusalSince, if the node has refused it.
+func (r *runs) keepRefusal(sent story.Request) {
+	if !sent.RefusedByNode() {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.lastRefusal = sent
+}
+
+// recordRefusalSince adds the copy's last refused request to the story of an unanswered interaction, if it came after
+// that event. Without an add-on, most requests don't tell which event they are for. The request is recorded as a text,
+// because the list of errors has counted it already. e may be nil.
+func (r *runs) recordRefusalSince(e *fsm.Entry) {
+	if r == nil || e == nil || e.Blanked() || !r.lacksAddon.Load() {
+		return
+	}
+	r.mu.Lock()
+	q := r.lastRefusal
+	r.mu.Unlock()
+	if q.Began.Before(time.UnixMilli(e.At)) {
+		return
+	}
+	text := fmt.Sprintf("botnode refused %s %s with status %d: %s", q.Method, q.Route, q.Status, q.Err)
+	r.recordLate(e, story.Run{Began: q.Began, Err: text})
 }

@@ -49,6 +49,8 @@ type runs struct {
 
 	// refusedRequest means that the node has refused one of the copy's requests because the copy is stopping.
 	refusedRequest atomic.Bool
+	// lacksAddon is story.Run.NoAddon. It is known from the copy's first event on.
+	lacksAddon atomic.Bool
 
 	mu            sync.Mutex      // guards the fields below, and each run
 	running       map[uint64]*run // by the event's position in the journal
@@ -61,6 +63,8 @@ type runs struct {
 	lateErrors         []lateError // those of the last lateRepeatWindow
 	survived           survivedErrors
 	refusals           []*story.Request // see refusalWait
+	// lastRefusal is the last request for an unknown event that the node has refused; zero if there is none.
+	lastRefusal story.Request
 }
 
 // run is one event, from its delivery to the copy until the copy reports it as finished.
@@ -134,10 +138,11 @@ func (r *runs) recordSkip(e *fsm.Entry, reason story.Reason) {
 }
 
 // begin starts the run of an event. crashes is how often a copy has crashed while this event was running.
-func (r *runs) begin(e *fsm.Entry, crashes uint32) {
+func (r *runs) begin(e *fsm.Entry, crashes uint32, lacksAddon bool) {
 	if r == nil {
 		return
 	}
+	r.lacksAddon.Store(lacksAddon)
 	x := &run{event: shard.StoryEvent(e, r.generation)}
 	x.Handler = r.handler
 	x.Attempt = int(crashes) + 1
@@ -145,6 +150,7 @@ func (r *runs) begin(e *fsm.Entry, crashes uint32) {
 	x.Release = r.release
 	x.Commit = r.gitCommit
 	x.Part = r.part
+	x.NoAddon = lacksAddon
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	isMessage := e.Type == discord.EventMessageCreate || e.Type == discord.EventMessageUpdate
@@ -309,5 +315,6 @@ func (r *runs) recordLate(e *fsm.Entry, late story.Run) {
 	late.Release = r.release
 	late.Commit = r.gitCommit
 	late.Part = r.part
+	late.NoAddon = r.lacksAddon.Load()
 	r.recorder.Record(&story.Record{Event: shard.StoryEvent(e, r.generation), Runs: []story.Run{late}})
 }

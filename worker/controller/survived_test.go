@@ -31,7 +31,7 @@ func TestASurvivedErrorIsNoCauseOfACrash(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			r := &runs{recorder: &errorLines{}, running: map[uint64]*run{}}
-			r.begin(&fsm.Entry{Pos: 1}, 0)
+			r.begin(&fsm.Entry{Pos: 1}, 0, false)
 			heard := link.Message{Op: c.op, Event: 1, Why: "Error: tick 7", Stack: "Error" + here}
 			r.noteMessage(&heard)
 			r.done(1, 0)

@@ -170,6 +170,10 @@ func TestEnds(t *testing.T) {
 			func(r *rig) { r.started[0].life.processesExited(exit{description: "Improper token"}, causeFault) },
 			"Improper token (botnode's add-on", true, nil,
 		},
+		"a refused token, and no exit": {func(r *rig) {
+			r.offerElsewhere()
+			r.started[0].NoteRefusedToken()
+		}, "the worker didn't log in within 1m0s (the node has refused", true, []Time{time.Minute}},
 		"a late crash": {func(r *rig) {
 			c := r.serve()
 			r.run(healthyAfter)

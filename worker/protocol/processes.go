@@ -43,6 +43,8 @@ type processes struct {
 	gotSIGTERM bool
 	// toldToStop means that the supervisor was told to end the processes.
 	toldToStop bool
+	// hasRefusedToken is explained at NoteRefusedToken.
+	hasRefusedToken bool
 	// exit is set when the processes have ended.
 	exit exit
 }
@@ -72,7 +74,7 @@ func (p *processes) haveEnded() bool { return p.state == processesEnded }
 // description says so.
 func (p *processes) noteExit(e exit, cause stopCause) {
 	if cause == causeFault && !p.haveMadeContact() {
-		e.description += explainNoContact(e.description)
+		e.description += p.explainNoContact(e.description)
 	}
 	p.state = processesEnded
 	p.exit = e
@@ -85,8 +87,16 @@ var failedLogin = regexp.MustCompile(`(?i)(invalid|improper) token|TokenInvalid|
 // of a token, and the node's refusal of one that isn't the program's key.
 var failedOwnLogin = regexp.MustCompile(`close 4004|\bclient_key\b`)
 
+const refusedToken = "the node has refused the program's token: take the token from " + link.EnvToken
+
+// NoteRefusedToken records that the node has refused a request of the program, because it lacked the copy's key.
+func (c *WorkerCopy) NoteRefusedToken() { c.life.processes.hasRefusedToken = true }
+
 // explainNoContact returns what to add to the exit's description if the program never connected to the node.
-func explainNoContact(description string) string {
+func (p *processes) explainNoContact(description string) string {
+	if p.hasRefusedToken {
+		return " (" + refusedToken + ")"
+	}
 	if failedOwnLogin.MatchString(description) {
 		return " (the program must use " + link.EnvURL + " and " + link.EnvToken + ")"
 	}

@@ -177,6 +177,8 @@ func (l *lifecycle) explainOverdueStart() string {
 	const cure = "run `botnode config set worker_start_timeout=DURATION`"
 	limit := millis(l.settings.StartTimeoutMS)
 	switch {
+	case !l.processes.haveMadeContact() && l.processes.hasRefusedToken:
+		return fmt.Sprintf("the worker didn't log in within %v (%s)", limit, refusedToken)
 	case !l.processes.haveMadeContact():
 		return fmt.Sprintf("the worker didn't connect to the node within %v. If it needs longer, as for a build, "+
 			"%s. If it has logged in without botnode: it needs discord.js 14, or discord.py 2 or a fork, "+

@@ -97,10 +97,11 @@ func (r *Record) Encode() []byte { return appendRecord(nil, r) }
 func Decode(b []byte) (r Record, ok bool) { return decodeRecord(b) }
 
 // additions appends the fields that were added to the format later: each run's release, then each request's invalid
-// field, then each run's caught errors, and then each run's part. They come last in a record, because older versions
-// stop reading before them. Those at the end that are all empty are left out.
+// field, then each run's caught errors, then each run's part, and then each run's NoAddon. They come last in a record,
+// because older versions stop reading before them. Those at the end that are all empty are left out.
 func (e *encoder) additions(runs []Run) {
-	parts := slices.ContainsFunc(runs, func(r Run) bool { return r.Part != "" })
+	noAddon := slices.ContainsFunc(runs, func(r Run) bool { return r.NoAddon })
+	parts := noAddon || slices.ContainsFunc(runs, func(r Run) bool { return r.Part != "" })
 	caught := parts || slices.ContainsFunc(runs, func(r Run) bool { return len(r.Caught) > 0 })
 	fields := caught || slices.ContainsFunc(runs, func(r Run) bool {
 		return slices.ContainsFunc(r.Requests, func(q Request) bool { return q.Field != "" })
@@ -123,6 +124,11 @@ func (e *encoder) additions(runs []Run) {
 	if parts {
 		for i := range runs {
 			e.text(runs[i].Part)
+		}
+	}
+	if noAddon {
+		for i := range runs {
+			e.bool(runs[i].NoAddon)
 		}
 	}
 }
@@ -288,6 +294,11 @@ func decodeRecord(b []byte) (r Record, ok bool) {
 	if len(d.Rest) > 0 {
 		for i := range r.Runs {
 			r.Runs[i].Part = d.Text()
+		}
+	}
+	if len(d.Rest) > 0 {
+		for i := range r.Runs {
+			r.Runs[i].NoAddon = d.bool()
 		}
 	}
 	return r, !d.Bad

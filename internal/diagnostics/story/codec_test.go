@@ -73,6 +73,7 @@ func TestReleasesOnlyExtendARecord(t *testing.T) {
 		old.Runs[i].Release, old.Runs[i].Commit = 0, ""
 		old.Runs[i].Caught = nil
 		old.Runs[i].Part = ""
+		old.Runs[i].NoAddon = false
 	}
 	eachRequest(old.Runs, func(q *Request) { q.Field = "" })
 	short := appendRecord(nil, &old)

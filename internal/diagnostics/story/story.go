@@ -112,6 +112,9 @@ type Run struct {
 	Commit  string `json:",omitempty"`
 	// Part has the shards of the worker's part that has made the run, or is "".
 	Part string `json:",omitempty"`
+	// NoAddon says that the worker has no add-on. Done then only means that it has read the event. The Err of a Late
+	// run then describes a request for an unknown event, which the node has refused while this one waited in vain.
+	NoAddon bool `json:",omitempty"`
 	// Began minus the event's At is the run's wait.
 	Began time.Time
 	Took  time.Duration
