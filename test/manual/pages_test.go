@@ -39,6 +39,8 @@ var notHere = map[string]string{
 	"botnode kv list --http http://127.0.0.1:7209":                           trial,
 
 	"BOTNODE_TOKEN=... botnode doctor discord CHANNEL": "it takes minutes; TestDoctorDiscord of package cli runs it",
+	"BOTNODE_TOKEN=any botnode doctor discord CHANNEL --discord-api http://127.0.0.1:PORT/api/v10 " +
+		"--click-timeout 0": "it takes minutes too",
 
 	"BOTNODE_TOKEN=... go run . start --bootstrap": "it builds a program of the reader's own",
 }
