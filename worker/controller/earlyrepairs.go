@@ -8,13 +8,14 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// A new copy's first guilds get the members and the presences of the repairs in its backlog, since the program's ready
-// listener may need them. They don't if an earlier event of the backlog changes those too: a library compares that
-// event with its cache to decide which listeners to call.
+// A new copy's first guilds get the repairs in its backlog, since the program's ready listener may need them. But a
+// library compares an earlier event of the backlog with its cache to decide which listeners to call. So a guild with
+// such an event gets only the members and the presences, unless an earlier event changes those too.
 
 // waitingRepair is a repair in a backlog, and what the events before it change in its guild.
 type waitingRepair struct {
 	entry                            *fsm.Entry
+	followsEvents                    bool
 	membersChanged, presencesChanged bool
 }
 
@@ -27,13 +28,17 @@ func (c *Copy) earlyRepairs(pos uint64) (early []*fsm.Entry) {
 		}
 	})
 	for _, r := range repairs {
-		raw := cache.RepairOfPeople(r.entry.Raw, !r.membersChanged, !r.presencesChanged)
+		raw := r.entry.Raw
+		if r.followsEvents {
+			raw = cache.RepairOfPeople(raw, !r.membersChanged, !r.presencesChanged)
+		}
 		early = append(early, &fsm.Entry{Shard: r.entry.Shard, Type: r.entry.Type, Guild: r.entry.Guild, Raw: raw})
 	}
 	return early
 }
 
 func repairsAmong(backlog iter.Seq[*fsm.Entry]) (repairs []waitingRepair) {
+	hasEvents := map[discord.Snowflake]bool{}
 	membersChanged := map[discord.Snowflake]bool{}
 	presencesChanged := map[discord.Snowflake]bool{}
 	for e := range backlog {
@@ -43,8 +48,13 @@ func repairsAmong(backlog iter.Seq[*fsm.Entry]) (repairs []waitingRepair) {
 		case discord.EventPresenceUpdate:
 			presencesChanged[e.Guild] = true
 		case fsm.EventRepair:
-			repairs = append(repairs, waitingRepair{e, membersChanged[e.Guild], presencesChanged[e.Guild]})
+			repairs = append(repairs, waitingRepair{
+				entry: e, followsEvents: hasEvents[e.Guild],
+				membersChanged: membersChanged[e.Guild], presencesChanged: presencesChanged[e.Guild],
+			})
+			continue
 		}
+		hasEvents[e.Guild] = true
 	}
 	return repairs
 }
