@@ -86,7 +86,9 @@ type deployed struct {
 func newDeployed(t *testing.T, program string, env ...string) *deployed {
 	t.Helper()
 	python := testproc.DiscordPy(t)
-	c := &deployed{cluster: newCluster(t, testcluster.Options(1))}
+	guilds := testcluster.Options(1)
+	guilds.Bare = true // up to 0.4, discord.py crashes in a guild with a sticker
+	c := &deployed{cluster: newCluster(t, guilds)}
 	c.Program.Path = program
 	c.Env = env
 	c.PingRate = 20 // the worker gets each ping too
