@@ -106,7 +106,8 @@ func (o *Owner) dropObsoleteRepair() {
 	}
 	v := &o.view
 	isSameSession := o.Mine() && v.Generation == r.gen && v.Epoch == r.epoch && v.SID == r.sid && !o.sessionEnded()
-	hasMissed := !r.isOver && (r.hasMissed || o.conn.phase == Live && o.committed() != r.seq)
+	hasOtherSequence := o.conn.phase == Live && o.committed() != r.seq
+	hasMissed := !r.isOver && (r.hasMissed || hasOtherSequence)
 	if !isSameSession || !v.AwaitsRepair || hasMissed {
 		o.repair = nil
 	}
