@@ -228,6 +228,12 @@ func (c *Cache) MembersComplete(guild discord.Snowflake) bool {
 	return n == want
 }
 
+// MemberCount returns a cached guild's member_count, and whether it has one.
+func (c *Cache) MemberCount(guild discord.Snowflake) (members int64, isKnown bool) {
+	object, _ := c.Guild(guild)
+	return memberCount(object)
+}
+
 // memberCount reads a guild's member_count: Discord's last figure, adjusted by later events.
 func memberCount(guild []byte) (n int64, ok bool) {
 	return jsonscan.Int(jsonscan.Get(guild, "member_count"))

@@ -7,7 +7,6 @@ import (
 
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // burst is what a client gets at the start of a new session: READY, and then an event for each guild, all from one
@@ -122,7 +121,7 @@ const maxBurstMembers = 5000
 func (b *burst) view(guild discord.Snowflake, s *session) cache.GuildView {
 	hasMembers := s.intents.Has(discord.IntentGuildMembers)
 	hasPresences := s.intents.Has(discord.IntentGuildPresences)
-	members := memberCount(b.frozen, guild)
+	members, _ := b.frozen.MemberCount(guild)
 	isSmall := members <= s.largeThreshold
 	// A library that gets all members needn't ask for them, guild by guild, at 110 requests a minute.
 	allAreCached := members <= maxBurstMembers && b.frozen.MembersComplete(guild)
@@ -144,13 +143,6 @@ func (b *burst) view(guild discord.Snowflake, s *session) cache.GuildView {
 		v.Members = cache.AllMembers
 	}
 	return v
-}
-
-// memberCount returns a cached guild's member_count.
-func memberCount(ca *cache.Cache, guild discord.Snowflake) int64 {
-	object, _ := ca.Guild(guild)
-	members, _ := jsonscan.Int(jsonscan.Get(object, "member_count"))
-	return members
 }
 
 // fewMembers reports whether a guild's cached members fit into the burst.

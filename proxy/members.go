@@ -125,8 +125,10 @@ func (c *conn) requestMembers(d []byte) {
 		r.isWithinLimit = c.asked.takeTurn(r.guild)
 		// Discord would have listed a small guild's members with their presences. A library has dropped the presences
 		// of the members that the cache lacked.
-		isSmall := memberCount(frozen, r.guild) <= s.largeThreshold
-		r.presences = r.presences || isSmall && s.intents.Has(discord.IntentGuildPresences)
+		members, _ := frozen.MemberCount(r.guild)
+		if members <= s.largeThreshold && s.intents.Has(discord.IntentGuildPresences) {
+			r.presences = true
+		}
 	}
 	c.forwardMemberRequest(r)
 }

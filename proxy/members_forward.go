@@ -148,8 +148,7 @@ func verifiedMembers(ca *cache.Cache, guild discord.Snowflake) (found []discord.
 			found = append(found, id)
 		}
 	}
-	object, _ := ca.Guild(guild)
-	count, isKnown := jsonscan.Int(jsonscan.Get(object, "member_count"))
+	count, isKnown := ca.MemberCount(guild)
 	return found, isKnown && int64(len(found)) == count
 }
 
