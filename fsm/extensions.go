@@ -3,6 +3,8 @@ package fsm
 // Additions to the state's first format are appended to it as numbered extensions. An empty
 // extension isn't written, so a state that doesn't use it has the same bytes and digest as in older
 // versions.
+//
+// The list is closed: a new field of the state gets a row in addedFields, which all share the last extension.
 
 // The numbers of the extensions. They are never reused.
 const (
@@ -55,10 +57,13 @@ const (
 
 	extensionLeftOut    uint64 = 46
 	extensionLostCopies uint64 = 50
+
+	extensionAddedFields uint64 = 51 // the last, so that the fields' holders have been read before it
 )
 
 // extensions lists the state's extensions by number.
 func (s *State) extensions() []extension {
+	added := s.encodeAddedFields()
 	return []extension{
 		{extensionTrust, s.trust.Rev > 0, s.trust.encode, s.trust.decode},
 		{extensionAdminTokens, s.adminTokens.Rev > 0, s.adminTokens.encode, s.adminTokens.decode},
@@ -102,6 +107,7 @@ func (s *State) extensions() []extension {
 		{extensionLeadership, s.Leadership != Leadership{}, s.Leadership.encode, s.Leadership.decode},
 		{extensionLeftOut, s.anyLeftOut(), s.encodeLeftOut, s.decodeLeftOut},
 		{extensionLostCopies, s.anyLostCopies(), s.encodeLostCopies, s.decodeLostCopies},
+		{extensionAddedFields, len(added) > 0, func(w *writer) { w.b = append(w.b, added...) }, s.decodeAddedFields},
 	}
 }
 
@@ -129,7 +135,6 @@ func (s *State) decodeExtensions(r *reader) {
 	known := s.extensions()
 	for len(r.b) > 0 && r.err == nil {
 		number := r.uint()
-		part := reader{b: r.bytes()}
 		for len(known) > 0 && known[0].number < number {
 			known = known[1:]
 		}
@@ -137,10 +142,7 @@ func (s *State) decodeExtensions(r *reader) {
 			r.fail("the snapshot has an unknown or out-of-order section: upgrade this node")
 			return
 		}
-		known[0].decode(&part)
+		r.within(known[0].decode)
 		known = known[1:]
-		if err := part.end(); err != nil && r.err == nil {
-			r.err = err
-		}
 	}
 }

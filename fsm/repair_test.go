@@ -89,3 +89,13 @@ func TestRepairTellsOfMissedGuildsOnce(t *testing.T) {
 		t.Errorf("the handlers' requests would have the same nonces: %+v", entries)
 	}
 }
+
+// To a node of an older version, a Succeed that awaits a repair is malformed. So it must have no effect anywhere.
+func TestNoRepairIsAwaitedUnderOlderRules(t *testing.T) {
+	b := setup(t)
+	cmds := awaitingRepair(0)
+	b.must(&Rules{N: rulesRepair - 1}, cmds[1], cmds[2])
+	if res := b.do(cmds[3])[0]; res != needsRules(rulesRepair) || b.shard(shard0).SID != "s1" {
+		t.Errorf("%+v, and the session is %q", res, b.shard(shard0).SID)
+	}
+}

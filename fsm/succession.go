@@ -171,6 +171,8 @@ func (c *Succeed) apply(s *State) Result {
 		return sh.fenced()
 	case c.SID == "":
 		return refused("session id is required")
+	case c.AwaitsRepair && !s.hasRules(rulesRepair):
+		return needsRules(rulesRepair)
 	case sh.Sessions != c.After:
 		return Result{Code: Old, C: sh.C, Epoch: sh.Epoch}
 	case b.inUse(b.shards[c.To]) && c.To != c.Shard:
@@ -322,22 +324,6 @@ func (s *State) anySuccession() bool {
 	return false
 }
 
-// The bits in which a snapshot has a shard's fields. Before rulesRepair, the byte was Succession as a boolean.
-const (
-	flagSuccession = 1 << iota
-	flagAwaitsRepair
-)
-
-func (sh *Shard) successionFlags() (flags byte) {
-	if sh.Succession {
-		flags |= flagSuccession
-	}
-	if sh.AwaitsRepair {
-		flags |= flagAwaitsRepair
-	}
-	return flags
-}
-
 func (s *State) encodeSuccessions(w *writer) {
 	for _, name := range s.BotNames() {
 		b := s.bots[name]
@@ -349,14 +335,14 @@ func (s *State) encodeSuccessions(w *writer) {
 		w.uint(uint64(b.Next))
 		var busy []*Shard
 		for _, sh := range b.sortedShards() {
-			if sh.IsRenewing() || sh.Owes > 0 {
+			if sh.Succession || sh.Owes > 0 {
 				busy = append(busy, sh)
 			}
 		}
 		w.uint(uint64(len(busy)))
 		for _, sh := range busy {
 			w.shard(sh.Key)
-			w.byte(sh.successionFlags())
+			w.bool(sh.Succession)
 			encodeOwed(w, Owing(sh.owed))
 		}
 	}
@@ -377,9 +363,7 @@ func (s *State) decodeSuccessions(r *reader) {
 				r.fail("a saved shard session renewal refers to an unknown shard")
 				return
 			}
-			flags := r.byte()
-			sh.Succession = flags&flagSuccession != 0
-			sh.AwaitsRepair = flags&flagAwaitsRepair != 0
+			sh.Succession = r.bool()
 			sh.setOwed(decodeOwed(r))
 		}
 	}

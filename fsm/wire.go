@@ -151,6 +151,18 @@ func (r *reader) bytes() []byte {
 	return v
 }
 
+// within has decode read a part that writer.bytes wrote. It fails unless decode takes exactly that part.
+func (r *reader) within(decode func(part *reader)) {
+	part := reader{b: r.bytes()}
+	if r.err != nil {
+		return
+	}
+	decode(&part)
+	if r.err = part.end(); r.err != nil {
+		r.b = nil
+	}
+}
+
 // hash reads a hash that writer.bytes wrote.
 func (r *reader) hash(h *[32]byte) {
 	b := r.bytes()

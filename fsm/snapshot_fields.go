@@ -1,0 +1,105 @@
+package fsm
+
+import (
+	"bytes"
+	"fmt"
+)
+
+// addedFields has a row for each field that the state has gained since rules 11. The row is all that the field needs to
+// be in snapshots and in the digest. A row's index is the field's number in snapshots, and is never reused.
+var addedFields = [...]savedField{
+	0: addedField[Shard, bool]{
+		rules:   rulesRepair,
+		holders: (*State).allShards,
+		field:   func(sh *Shard) *bool { return &sh.AwaitsRepair },
+		write:   (*writer).bool,
+		read:    (*reader).bool,
+	},
+}
+
+// savedField is an addedField of any type.
+type savedField interface {
+	// encode returns the field's values in s, or nil if there is nothing to save.
+	encode(s *State) []byte
+	decode(s *State, r *reader)
+}
+
+// addedField describes a field of the type Value in the struct Holder.
+//
+// A value is saved with the index of its holder. Zero values are left out, so a state that doesn't use the field has
+// the same bytes and digest as in a version without the field.
+type addedField[Holder, Value any] struct {
+	// rules are the first rules under which a command may set the field. Under earlier rules the field isn't saved,
+	// because nodes of older versions must be able to read the snapshot, and must have the same digest.
+	rules uint64
+	// holders returns all structs that have the field, in an order that depends on no added field and on no map's
+	// order. They must be part of the metadata, since journals, stores and caches are read later.
+	holders func(*State) []*Holder
+	field   func(*Holder) *Value
+	write   func(*writer, Value)
+	read    func(*reader) Value
+}
+
+func (f addedField[Holder, Value]) encode(s *State) []byte {
+	if !s.hasRules(f.rules) {
+		return nil
+	}
+	// Values are compared by their bytes, because an empty list must count as zero whether or not it is nil.
+	var zero, value, all writer
+	f.write(&zero, *new(Value))
+	for index, holder := range f.holders(s) {
+		value.b = value.b[:0]
+		f.write(&value, *f.field(holder))
+		if !bytes.Equal(value.b, zero.b) {
+			all.uint(uint64(index))
+			all.bytes(value.b)
+		}
+	}
+	return all.b
+}
+
+func (f addedField[Holder, Value]) decode(s *State, r *reader) {
+	holders := f.holders(s)
+	for len(r.b) > 0 {
+		index := r.uint()
+		if index >= uint64(len(holders)) {
+			r.fail("a saved field belongs to something that isn't in the snapshot")
+			return
+		}
+		r.within(func(value *reader) { *f.field(holders[index]) = f.read(value) })
+	}
+}
+
+// encodeAddedFields returns the number and the values of each added field that has something to save.
+func (s *State) encodeAddedFields() []byte {
+	var w writer
+	for number, f := range addedFields {
+		if values := f.encode(s); len(values) > 0 {
+			w.uint(uint64(number))
+			w.bytes(values)
+		}
+	}
+	return w.b
+}
+
+func (s *State) decodeAddedFields(r *reader) {
+	for len(r.b) > 0 {
+		number := r.uint()
+		switch {
+		case number < uint64(len(addedFields)):
+			r.within(func(values *reader) { addedFields[number].decode(s, values) })
+		case s.Rules > KnownRules:
+			_ = r.bytes() // ReadSnapshot goes on to the end, and then reports the newer rules
+		default:
+			r.fail(fmt.Sprintf("the snapshot has the unknown field %d: upgrade this node", number))
+		}
+	}
+}
+
+// allShards returns the shards of all bots, in the order of the bots' names and then of the shards' keys.
+func (s *State) allShards() (all []*Shard) {
+	for _, b := range sortedValues(s.bots) {
+		all = append(all, b.sortedShards()...)
+	}
+	return all
+}

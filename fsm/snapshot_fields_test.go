@@ -1,0 +1,85 @@
+package fsm
+
+import (
+	"bytes"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	formats "github.com/botnode/botnode/internal/testkit/golden"
+)
+
+func TestGoldenAddedFields(t *testing.T) {
+	b := setup(t)
+	b.must(awaitingRepair(0)...)
+	var lines formats.Lines
+	lines.Add("Shard.AwaitsRepair", b.state.encodeAddedFields())
+	golden(t, "fields.txt", lines.String())
+}
+
+func TestAnAddedFieldIsSavedFromItsRulesOn(t *testing.T) {
+	for rules, isSaved := range map[uint64]bool{rulesRepair - 1: false, rulesRepair: true} {
+		b := setup(t)
+		b.must(&Rules{N: rules}, &Configure{Bot: "a", Config: []byte(`{}`)}, &Layout{Bot: "a", Total: 2, From: 0, To: 1})
+		if saved := b.state.encodeAddedFields(); len(saved) > 0 {
+			t.Errorf("rules %d: zero values are saved as %x", rules, saved)
+		}
+		digest, snapshot := b.state.Digest(), b.snapshot()
+		b.shard(shard1).AwaitsRepair = true
+		if (b.state.Digest() != digest) != isSaved || bytes.Equal(b.snapshot(), snapshot) == isSaved {
+			t.Errorf("rules %d: the field must change the digest and the snapshot: %v", rules, isSaved)
+		}
+		restored, _, err := ReadSnapshot(bytes.NewReader(b.snapshot()))
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got []bool
+		for _, sh := range restored.allShards() {
+			got = append(got, sh.AwaitsRepair)
+		}
+		if want := []bool{false, false, false, isSaved}; !slices.Equal(got, want) {
+			t.Errorf("rules %d: restored as %v, want %v", rules, got, want)
+		}
+	}
+}
+
+// An empty list comes back as nil. If it were saved, the restored state would have another digest.
+func TestAnEmptyListIsNotSaved(t *testing.T) {
+	list := []string{}
+	f := addedField[[]string, []string]{
+		holders: func(*State) []*[]string { return []*[]string{&list} },
+		field:   func(holder *[]string) *[]string { return holder },
+		write:   (*writer).strings,
+	}
+	if saved := f.encode(NewState()); len(saved) > 0 {
+		t.Errorf("saved as %x", saved)
+	}
+}
+
+func TestDamagedAddedFields(t *testing.T) {
+	for want, saved := range map[string][]byte{
+		"unknown field 127: upgrade": {127, 3, 0, 1, 1},
+		"isn't in the snapshot":      {0, 3, 2, 1, 1},
+		"invalid boolean":            {0, 3, 0, 1, 2},
+		"trailing bytes":             {0, 4, 0, 2, 1, 1},
+		"truncated bytes":            {0, 3, 0, 2, 1},
+		"truncated number":           {0},
+	} {
+		r := reader{b: saved}
+		setup(t).state.decodeAddedFields(&r)
+		if !errors.Is(r.err, ErrMalformed) || !strings.Contains(r.err.Error(), want) {
+			t.Errorf("%x: %v, want %q", saved, r.err, want)
+		}
+	}
+}
+
+// The operator must learn that the snapshot is newer, and not that it is damaged.
+func TestTheFieldsOfNewerRulesAreSkipped(t *testing.T) {
+	s := setup(t).state
+	s.Rules = KnownRules + 1
+	r := reader{b: []byte{127, 3, 0, 1, 1}}
+	if s.decodeAddedFields(&r); r.end() != nil {
+		t.Error(r.err)
+	}
+}
