@@ -6,13 +6,6 @@ import (
 	"github.com/botnode/botnode/internal/base/bigbuf"
 )
 
-// Kind is the first byte of a command.
-type Kind uint8
-
-// Skippable is the bit of a kind that a node may skip when it doesn't know
-// it. Any other unknown kind stops the node rather than let it diverge.
-const Skippable Kind = 0x80
-
 // The kinds of command. Numbers are part of the log format: they are never
 // reused, and golden bytes in the tests hold their encoding.
 const (
@@ -179,7 +172,7 @@ const (
 
 // Command is one change of the state. Each command's encoding, guard and effect are in one file.
 type Command interface {
-	// Kind is the command's first byte.
+	// Kind is the number with which the command's bytes begin.
 	Kind() Kind
 	encode(w *writer)
 	decode(r *reader)
@@ -328,9 +321,12 @@ var table = map[Kind]func() Command{
 	KindStateHash:      func() Command { return new(StateHash) },
 }
 
-// UnknownKindError reports a command of a kind that this version does not
-// know and must not skip. The node that meets it has to stop.
-type UnknownKindError struct{ Kind Kind }
+// UnknownKindError reports a command of a kind that this version doesn't know. The node that meets it has to stop,
+// unless the command is marked as skippable.
+type UnknownKindError struct {
+	Kind        Kind
+	isSkippable bool
+}
 
 // Error implements error.
 func (e *UnknownKindError) Error() string {
@@ -352,7 +348,7 @@ func (e *NewerRulesError) Error() string {
 // Encode returns the bytes of cmd, made under the given generation.
 func Encode(generation uint64, cmd Command) []byte {
 	w := writer{b: bigbuf.Grow(nil, sizeHint(cmd))}
-	w.byte(byte(cmd.Kind()))
+	w.kind(cmd.Kind())
 	w.uint(generation)
 	cmd.encode(&w)
 	return w.b
@@ -384,10 +380,13 @@ func sizeHint(cmd Command) int {
 // Decode is the inverse of Encode. Slices of the command refer to b.
 func Decode(b []byte) (generation uint64, cmd Command, err error) {
 	r := reader{b: b}
-	kind := Kind(r.byte())
+	kind, isSkippable := r.kind()
 	generation = r.uint()
 	if r.err != nil {
 		return 0, nil, r.err
+	}
+	if isSkippable {
+		return generation, nil, &UnknownKindError{Kind: kind, isSkippable: true}
 	}
 	blank, ok := table[kind]
 	if !ok {

@@ -317,9 +317,6 @@ func TestTableIsWhole(t *testing.T) {
 		if name := reflect.TypeOf(cmd).Elem().Name(); !names[name] {
 			t.Errorf("no constant Kind%s", name)
 		}
-		if kind&Skippable != 0 {
-			t.Errorf("kind %d is skippable: an older node would go on without its effect", kind)
-		}
 	}
 }
 

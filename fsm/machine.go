@@ -171,7 +171,7 @@ func parseCommand(raw []byte) (parsed, Result, error) {
 	var unknown *UnknownKindError
 	switch {
 	case errors.As(err, &unknown):
-		if unknown.Kind&Skippable != 0 {
+		if unknown.isSkippable {
 			return parsed{}, refused("skipped: this version of botnode doesn't know this kind of Raft command"), nil
 		}
 		return parsed{}, Result{}, err

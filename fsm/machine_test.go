@@ -2,8 +2,10 @@ package fsm
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"reflect"
 	"strings"
 	"testing"
@@ -35,6 +37,11 @@ func TestBadEntries(t *testing.T) {
 		"truncated command": EncodeBatch([][]byte{Encode(1, &Up{Node: robert})[:4]}),
 		"bytes left over":   EncodeBatch([][]byte{append(Encode(1, &Up{Node: robert}), 0)}),
 		"empty command":     EncodeBatch([][]byte{nil}),
+		"only a prefix":     EncodeBatch([][]byte{{kindPrefix}}),
+		"half a kind":       EncodeBatch([][]byte{{kindPrefix, 0x80}}),
+		"no generation":     EncodeBatch([][]byte{{kindPrefix, 1}}),
+		"kind above 65535":  EncodeBatch([][]byte{{kindPrefix, 0x81, 0xff, 0x03, 1}}),
+		"kind that wraps":   EncodeBatch([][]byte{append(binary.AppendUvarint([]byte{kindPrefix}, math.MaxUint64), 1)}),
 		"no flag":           EncodeBatch([][]byte{{byte(KindDrain), 1, 0, 2}}),
 		"no shard":          EncodeBatch([][]byte{Encode(1, &Grant{Bot: testBot, Shard: ShardKey{Layout: 2, Index: 2}})}),
 		"no type":           EncodeBatch([][]byte{append(Encode(1, events(1, 1))[:21], 1, 0, 2, 0, 0, 0, 0)}),
@@ -70,7 +77,8 @@ func TestUnknownKinds(t *testing.T) {
 		as   any
 	}{
 		"skippable":   {[]byte{0x80 | 127, 1, 5, 5, 5}, false, nil},
-		"unskippable": {[]byte{127, 1, 5}, true, new(*UnknownKindError)},
+		"unskippable": {[]byte{0, 1, 5}, true, new(*UnknownKindError)},
+		"prefixed":    {[]byte{127, 0xff, 0x7f, 1, 5}, true, new(*UnknownKindError)},
 		"newer rules": {Encode(1, &Rules{N: KnownRules + 1}), true, new(*NewerRulesError)},
 	} {
 		t.Run(name, func(t *testing.T) {

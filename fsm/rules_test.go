@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/botnode/botnode/cache"
@@ -8,19 +9,14 @@ import (
 )
 
 // TestNewKindsWaitForTheirRules: no command of a later number of rules has an
-// effect before it is in force, and none is missing in the table.
+// effect before it is in force.
 func TestNewKindsWaitForTheirRules(t *testing.T) {
 	for kind, cmd := range samples() {
 		b := setup(t)
 		was := b.state.Digest()
 		res := b.do(cmd)[0]
-		switch need := rulesOf[kind]; {
-		case need > KnownRules:
-			t.Errorf("%d: rules %d, and this version knows %d", kind, need, KnownRules)
-		case need > 1 && (res.Code != Refused || b.state.Digest() != was):
+		if rulesOf[kind] > 1 && (res.Code != Refused || b.state.Digest() != was) {
 			t.Errorf("%d: %v under rules 1", kind, res)
-		case need == 0 && kind >= KindInitCA:
-			t.Errorf("%d came after rules 1, and has none in the table", kind)
 		}
 		if b.state.Allows(kind) != (rulesOf[kind] <= 1) {
 			t.Errorf("%d: Allows is wrong", kind)
@@ -54,6 +50,38 @@ func TestCacheEffectsWaitForTheirRules(t *testing.T) {
 		count := func(k cache.Kind) int { n, _ := b.bot().Cache().Count(k); return n }
 		if threads, channels, members := count(cache.Threads), count(cache.Channels), count(cache.Members); threads != tc.threads || channels != tc.channels || members != tc.members {
 			t.Errorf("%+v: %d threads, %d channels, %d members", tc, threads, channels, members)
+		}
+	}
+}
+
+// releasedKinds lists the kinds of command by the released rules that added them. It repeats rulesOf on purpose.
+var releasedKinds = map[uint64][]Kind{
+	1: {
+		1, 2, 3, 4, 5, 6, 7, 8, 10, 11, 12, 13, 14, 15, 20, 21, 22, 23, 24, 25, 26, 28, 29, 30, 31, 32, 33, 34, 35,
+		40, 41, 42, 43, 50, 60, 61, 62, 63, 64, 65, 66,
+	},
+	2:  {70, 71, 72, 73, 74, 75, 80, 81, 83, 85},
+	5:  {16, 17, 18, 44, 67},
+	6:  {27},
+	7:  {19, 36, 45, 46, 86, 90, 91, 92, 93, 94, 95, 96, 100, 101, 102},
+	8:  {97, 98, 99, 103, 106, 110, 111, 112, 113, 114, 115, 116, 117, 118, 119},
+	9:  {51, 52, 53, 56, 57, 58, 120, 121, 122, 123, 124, 125},
+	10: {59, 88, 89, 104, 105, 107, 108, 109, 126},
+	11: {55, 68, 69, 76, 77, 78, 79},
+}
+
+// A new command without rules, or with those of its released neighbour, would stop the older nodes during an upgrade.
+func TestEachKindHasTheRulesThatAddedIt(t *testing.T) {
+	for kind, blank := range table {
+		want := uint64(KnownRules)
+		for rules, kinds := range releasedKinds {
+			if slices.Contains(kinds, kind) {
+				want = rules
+			}
+		}
+		if got := max(rulesOf[kind], 1); got != want {
+			t.Errorf("%T has rules %d in rulesOf, want %d. A new command takes KnownRules, "+
+				"and one that has been released is listed in releasedKinds", blank(), got, want)
 		}
 	}
 }
