@@ -258,3 +258,25 @@ func TestPresenceOfConfig(t *testing.T) {
 		c.Term("joe")
 	})
 }
+
+func TestApplyUndoesNoLaterChange(t *testing.T) {
+	onCluster(t, func(t *testing.T, c cluster) {
+		c.found()
+		shown := strings.Replace(c.run("joe", "config show", 0), "max_attempts: 5", "max_attempts: 6", 1)
+		file := c.File("bot.yaml", "# edited on Windows\r\n"+strings.ReplaceAll(shown, "\n", "\r\n"))
+		c.run("joe", "config set identify_reserve=9", 0, "revision 2")
+
+		c.run("joe", "config diff "+file, 0, "would refuse")
+		c.run("joe", "config apply "+file, errs.ExitFailed,
+			"- identify_reserve: 9", "from revision 1", "is at revision 2", "config show --out")
+		c.run("joe", "config show", 0, "# revision 2", "identify_reserve: 9", "max_attempts: 5")
+
+		file = c.File("bot.yaml", strings.Replace(shown, "# revision 1", "# revision 2", 1))
+		c.run("joe", "config apply "+file, 0, "revision 3")
+		c.run("joe", "config apply "+file, 0, "no changes")
+
+		c.run("joe", "config set max_attempts=7", 0)
+		file = c.File("bot.yaml", strings.Replace(shown, "# revision 1", "", 1))
+		c.run("joe", "config apply "+file, 0, "+ max_attempts: 6", "revision 5")
+	})
+}

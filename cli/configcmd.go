@@ -23,6 +23,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/base/plural"
 	"github.com/botnode/botnode/internal/input/userinput"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -46,14 +47,18 @@ func (a configCommands) command() *cobra.Command {
 		Use: "diff FILE", Short: "Show what `config apply` would change", Args: exactly("FILE"),
 	}, readTimeout, func(ctx context.Context, c *api.Client, args []string) error {
 		_, _, err := a.fileDiff(ctx, c, args[0])
+		if errors.Is(err, errs.ErrConflict) {
+			a.warnf("`config apply` would refuse the file: %v\n", err)
+			return nil
+		}
 		return err
 	})
 	apply := a.remote(&cobra.Command{
 		Use: "apply FILE", Short: "Update the bot's replicated configuration from a file", Args: exactly("FILE"),
 		Long: "Update the bot's replicated configuration from its section under `bots:` in FILE. " +
 			"Omitted keys keep their values. The command prints each change and when it takes effect. " +
-			"Nothing is changed if the configuration was modified concurrently, or if one of the changes isn't " +
-			"possible while the bot runs.",
+			"Nothing is changed if the configuration has changed since the `# revision` that `config show` " +
+			"wrote into FILE, or if one of the changes isn't possible while the bot runs.",
 	}, 0, func(ctx context.Context, c *api.Client, args []string) error {
 		return a.change(ctx, c, func(ctx context.Context) error {
 			now, next, err := a.fileDiff(ctx, c, args[0])
@@ -331,6 +336,9 @@ func (a configCommands) fileDiff(
 		}
 		return nil
 	})
+	if err == nil && next != nil { // a file that changes nothing undoes nothing, so it can be applied twice
+		err = f.checkRevision(now)
+	}
 	return now, next, err
 }
 
