@@ -14,6 +14,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/base/plural"
 	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/operator/problem"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
@@ -359,16 +360,6 @@ func silent(bots []api.Bot) bool {
 	return refused
 }
 
-// advisoryCodes are the codes of the problems that leave a cluster's health ok.
-var advisoryCodes = []string{
-	"few_voters", "insecure", "node_draining", "shards_disconnected", "placement_unknown_node",
-	"shards_growing", "intents_differ", "config_differs", "flags_differ", "alert_failed",
-	"rules_held", "caches_differ", "requests_rate_limited",
-	"worker_overlap_unsafe", "worker_standby_unsafe", "worker_standby_database",
-	"worker_not_deployed", "worker_rolled_back", "worker_state_files", "worker_code_differs",
-	"worker_memory_limit_low", "worker_memory_unknown", "worker_away", "worker_port_moved", "heartbeat_failed",
-}
-
 // Health sums the problems up: ok, degraded or down.
 func Health(st *api.Status) string {
 	if st.Leader == nil || st.Stale || silent(st.Bots) || slices.ContainsFunc(st.Bots, isInCrashLoop) {
@@ -378,7 +369,7 @@ func Health(st *api.Status) string {
 		if p.Code == "bot_removed" && len(st.Bots) > 0 {
 			continue // other bots still run
 		}
-		if !slices.Contains(advisoryCodes, p.Code) {
+		if problem.Kinds[p.Code] != problem.Advisory {
 			return "degraded"
 		}
 	}
