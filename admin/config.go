@@ -15,6 +15,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/operator/setting"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -78,14 +79,12 @@ func putConfig(q *request) error {
 	return q.json(map[string]any{"bot": bot, "revision": rev})
 }
 
-// keysUnknownToOlderClients are left out by the command line of earlier versions, whatever it was asked to change.
-var keysUnknownToOlderClients = []string{
-	"follow_worker", "worker_settings", "alert_error_text", "interrupted_notice", "dead_menu_notice",
-	link.KeyMaxMemory, link.KeyRestartAt,
-}
+// rulesOfRemovalByNull are the rules of version 0.3. The command line of an earlier version removes a setting by
+// leaving it out. But a client also leaves out the settings that are newer than itself, whatever it was to change.
+const rulesOfRemovalByNull = 10
 
-// withOmittedKeys adds the stored values of those keys to a configuration that lacks them. A client removes one with
-// null.
+// withOmittedKeys adds the stored values of the settings from those rules on to a configuration that lacks them. A
+// client removes one with null.
 func (q *request) withOmittedKeys(bot string, config json.RawMessage) (json.RawMessage, error) {
 	var next, stored map[string]json.RawMessage
 	if json.Unmarshal(config, &next) != nil || next == nil {
@@ -100,9 +99,11 @@ func (q *request) withOmittedKeys(bot string, config json.RawMessage) (json.RawM
 	if err = errors.Join(err, json.Unmarshal(text, &stored)); err != nil {
 		return nil, err
 	}
-	for _, key := range keysUnknownToOlderClients {
-		if _, isGiven := next[key]; !isGiven && stored[key] != nil {
-			next[key] = stored[key]
+	for _, row := range setting.Rows {
+		member := row.StoredIn()
+		_, isGiven := next[member]
+		if row.Rules >= rulesOfRemovalByNull && !isGiven && stored[member] != nil {
+			next[member] = stored[member]
 		}
 	}
 	return json.Marshal(next)
@@ -140,56 +141,28 @@ func (q *request) configure(ctx context.Context, bot string, rev uint64, config 
 		return 0, errs.WithHint(fmt.Errorf("%w: %w", errs.ErrBadRequest, err),
 			"`botnode config show` prints a valid configuration")
 	}
-	// Older rules versions would ignore these keys.
-	if c.CatchUpBytes != 0 || c.CatchUpMS != 0 || c.EventDelayMS != nil {
-		if err := q.needsRules(fsm.KindOffer, "catch_up_bytes, catch_up_time and event_delay"); err != nil {
-			return 0, err
-		}
-	}
-	if c.WorkerParts != "" {
-		if err := q.needsRules(fsm.KindLaunchPart, "the parts of a worker"); err != nil {
-			return 0, err
-		}
-	}
-	if c.InterruptedNotice != "" || c.DeadMenuNotice != "" {
-		if err := q.needsRules(fsm.KindAllow, "interrupted_notice and dead_menu_notice"); err != nil {
-			return 0, err
-		}
-	}
-	if len(c.WorkerSettings) > 0 || c.AlertErrorText != nil {
-		if err := q.needsRules(fsm.KindSetAlertWebhook, "settings that override the nodes' flags"); err != nil {
-			return 0, err
-		}
-	}
-	for _, key := range []string{link.KeyReplay, link.KeyRestartBlocked} {
-		if c.WorkerSettings[key] == "" {
-			continue
-		}
-		feature := "the key " + key + " (unlike --" + link.SettingKey{Name: key}.Flag() + ")"
-		if err := q.needsRules(fsm.KindCountSuperseded, feature); err != nil {
-			return 0, err
-		}
-	}
-	if c.FollowWorker != nil {
-		if err := q.needsRules(fsm.KindPinLeader, "the key follow_worker"); err != nil {
-			return 0, err
-		}
-	}
-	if c.WorkerMaxMemory != 0 || c.WorkerRestartAt != "" {
-		if err := q.needsRules(fsm.KindSetHeartbeat, "worker_max_memory and worker_restart_at"); err != nil {
-			return 0, err
-		}
+	if err := q.checkRules(&c); err != nil {
+		return 0, err
 	}
 	if err := q.checkStandby(bot, &c); err != nil {
 		return 0, err
 	}
-	if c.RetainMS != 0 {
-		if err := q.needsRules(fsm.KindOffer, "non-default values of retain_time"); err != nil {
-			return 0, err
-		}
-	}
 	res, err := q.state.Command(ctx, &fsm.Configure{Bot: bot, Rev: rev, Config: config})
 	return res.Version, err
+}
+
+// checkRules refuses a setting that the rules in force would ignore.
+func (q *request) checkRules(next *fsm.Config) (err error) {
+	q.state.View(func(s *fsm.State) {
+		row, isTooNew := fsm.NeedsNewerRules(next, s.Rules)
+		switch {
+		case isTooNew && row.Scope == setting.OverridesFlag:
+			err = oldRules(s, "the key "+row.Key+" (unlike --"+row.Flag()+")")
+		case isTooNew:
+			err = oldRules(s, "the key "+row.Key)
+		}
+	})
+	return err
 }
 
 // checkStandby refuses to turn a standby on for a bot with replicated files, which would never get one.
@@ -258,6 +231,9 @@ func CheckConfig(c *fsm.Config) error {
 		if c.WorkerRestartAt, err = link.ParseRestartAt(c.WorkerRestartAt); err != nil {
 			return fmt.Errorf("%s: %w", link.KeyRestartAt, err)
 		}
+	}
+	if c.Settings, err = setting.Check(c.Settings); err != nil {
+		return err
 	}
 	return link.CheckOverrides(c.WorkerSettings)
 }

@@ -16,27 +16,12 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/internal/input/suggest"
 	"github.com/botnode/botnode/internal/input/userinput"
+	"github.com/botnode/botnode/internal/operator/setting"
+	"github.com/botnode/botnode/node/status"
 	"github.com/botnode/botnode/worker/link"
 )
-
-// botKey is one key of a bot's section in a file.
-type botKey struct {
-	name  string
-	usage string
-	// unset describes what holds if the key isn't set. It is "" if fsm.DefaultConfig or a flag has that value.
-	unset string
-	// set puts the value into a configuration. set is nil for a key that is local to this node, or that uses decode.
-	set func(c botConfig, value string) error
-	// decode reads a structured value.
-	decode func(c *fsm.Config, n ast.Node) error
-	// effect says how a change takes effect while the bot runs.
-	effect string
-	// effectOfValue replaces effect for some new values.
-	effectOfValue map[string]string
-}
 
 // botConfig is a bot's configuration under construction.
 type botConfig struct {
@@ -45,148 +30,129 @@ type botConfig struct {
 	needed discord.Intents
 }
 
-// botKeyTable lists all keys of a bot's section in the configuration file.
-var botKeyTable = append([]botKey{
-	{name: "token_file", usage: "file with the bot's Discord token; local to this node, not replicated"},
-	{name: "discord_api", usage: "base URL of Discord's REST API", set: setAPI,
-		effect: "immediately for REST requests; for the gateway, when a shard next starts a new session"},
-	{name: "intents", unset: valueDefault, usage: "gateway intents: a list of names, all, privileged, none, " +
-		"or default (the unprivileged intents plus those that the handlers need)", set: setIntents,
-		effect: "one shard at a time: " +
-			"each shard logs in to Discord again, and keeps its old session until the new one is ready"},
-	{name: "shards", usage: "shards to run: auto (Discord's recommended count), N (N shards), LO-HI/N " +
-		"(shards LO to HI out of N), or manual (only those started with `shard connect`)", set: setShards,
-		effect: "immediately. Once shards are connected, " +
-			"only manual or a value that selects those same shards is allowed; any other is rejected"},
-	{name: "placement", usage: "how shards and the worker are assigned to nodes: " +
-		"spread (over all nodes), or node IDs in order of preference, such as prefer:joe,mike+robert " +
-		"(joe first, then mike and robert, then any other)", set: setPlacement, effect: effectImmediate},
-	{name: "failback", usage: "after a failover, " +
-		"move shards and the worker back to their preferred node once it has stayed up for failback_after",
-		set: setFailback, effect: effectImmediate},
-	{name: "failback_after", set: setFailbackAfter, effect: effectImmediate,
-		usage: "how long a preferred node must stay up before the bot moves back to it; " +
-			"doubles if it keeps failing"},
-	{name: "follow_worker", set: setFollowWorker, effect: effectImmediate,
-		usage: "in a cluster with one bot, move the shards and the leadership to the node of its worker, " +
-			"unless the worker is spread"},
-	{name: "retain_bytes",
-		usage: "total size of the recent events kept for clients of the event stream, in bytes or with a unit, " +
-			"such as 64MiB",
-		set: setSize(func(c *fsm.Config, n int64) { c.RetainBytes = n }), effect: effectImmediate},
-	{name: "retain_time", set: setRetainTime, effect: "within ten minutes",
-		unset: "30d, or 23d with --backup-daily",
-		usage: "how long events, dead letters and cached messages are kept at most: " +
-			"1d or more, off (no limit), or default"},
-	{name: "catch_up_bytes", usage: "maximum total size of the events that each node queues for a worker; " +
-		"at least 64KiB. 0 means the default",
-		unset: "128MiB, or five minutes' worth if more",
-		set:   setCatchUpBytes, effect: effectImmediate},
-	{name: "catch_up_time", usage: "how long unhandled events stay queued for a worker; 0 means the default",
-		unset: "24h", set: setCatchUpTime, effect: effectImmediate},
-	{name: "worker_parts", unset: "off", set: setWorkerParts, effect: "the worker is restarted",
-		usage: "run a sharded worker on all nodes: manager (spread the children of its sharding manager), " +
-			"PARTS or PARTS/SHARDS (start the program once for each range of shards), or off"},
-	{name: link.KeyMaxMemory, unset: "off", set: setMaxMemory, effect: effectImmediate,
-		usage: "restart the worker in order when its processes use more memory than this, such as 500MiB; or off"},
-	{name: link.KeyRestartAt, set: setRestartAt, effect: "at its next time, in UTC unless CRON_TZ=ZONE precedes it",
-		unset: "off",
-		usage: "restart the worker in order at the times of a cron expression, such as \"0 4 * * *\" (UTC) or " +
-			"\"CRON_TZ=Europe/Berlin 0 4 * * *\"; or off"},
-	{name: "interrupted_notice", unset: strconv.Quote(deferral.Interrupted.DefaultText()), effect: effectImmediate,
-		set: setNotice(func(c *fsm.Config, text string) { c.InterruptedNotice = text }),
-		usage: "what a user is told if the worker's process ends before it has answered the user's command: " +
-			"a text, off, or default"},
-	{name: "dead_menu_notice", unset: strconv.Quote(deferral.DeadMenu.DefaultText()), effect: effectImmediate,
-		set: setNotice(func(c *fsm.Config, text string) { c.DeadMenuNotice = text }),
-		usage: "what a user is told if no listener answers a click on a menu from before the worker's restart: " +
-			"a text, off, or default"},
-	{name: "event_delay", unset: "100ms", set: setEventDelay, effect: effectImmediate,
-		usage: "how long an event may wait to be batched with others: up to 1s, off, or default " +
-			"(which doesn't delay a message that the bot is likely to answer)"},
-	{name: "max_attempts", usage: "number of attempts to handle an event before it is set aside as a dead letter",
-		set: setNumber(func(c *fsm.Config, n int64) { c.MaxAttempts = int(n) }), effect: effectImmediate},
-	{name: "identify_reserve",
-		usage: "number of Discord's daily session starts (logins) to keep in reserve: " +
-			"when only this many are left, shards no longer log in automatically",
-		set: setNumber(func(c *fsm.Config, n int64) { c.IdentifyReserve = int(n) }), effect: effectImmediate},
-	{name: "rest_per_second",
-		usage: "maximum REST requests per second for the whole cluster. " +
-			"0 means Discord's limit, or a proportional share of it if this cluster runs only some of the bot's shards",
-		set: setNumber(func(c *fsm.Config, n int64) { c.RESTPerSecond = int(n) }), effect: effectImmediate},
-	{name: "journal", usage: "event types that the cluster stores even if no handler or proxy client subscribes " +
-		"to them", unset: "all but TYPING_START and PRESENCE_UPDATE", set: setJournal,
-		effect: "immediately, for new events"},
-	{name: "presence", usage: "the bot's status and activities, as a Discord presence object", decode: decodePresence,
-		unset: "none", effect: "immediately, in existing sessions"},
-	{name: "caches", usage: "what each cache keeps: on, off, or {max: N, max_bytes: N, filter: \"...\"}; " +
-		"for example {members: {max: 100000, filter: \"user.bot == false\"}}",
-		unset: "all on, but messages and presences", decode: decodeCaches,
-		effect: "immediately for new objects, and gradually for cached ones (see `botnode cache stats`)"},
-}, overridingKeys()...)
+// fieldSetters put the settings that have a field of their own into a configuration. Each gets what the type of its
+// row has read, which for setting.Custom is the text as it was typed.
+var fieldSetters = map[string]func(c botConfig, value string) error{
+	"discord_api":        setAPI,
+	"intents":            setIntents,
+	"shards":             setShards,
+	"placement":          setPlacement,
+	"retain_time":        setRetainTime,
+	"catch_up_bytes":     setCatchUpBytes,
+	"catch_up_time":      setCatchUpTime,
+	"worker_parts":       setWorkerParts,
+	link.KeyMaxMemory:    setMaxMemory,
+	link.KeyRestartAt:    setRestartAt,
+	"interrupted_notice": setNotice(func(c *fsm.Config, text string) { c.InterruptedNotice = text }),
+	"dead_menu_notice":   setNotice(func(c *fsm.Config, text string) { c.DeadMenuNotice = text }),
+	"event_delay":        setEventDelay,
+	"journal":            setJournal,
 
-// effectImmediate is the effect of a key that is read on every use.
-const effectImmediate = "immediately"
+	"failback":         setParsed(func(c *fsm.Config, v setting.Value) { c.Failback = v.Bool() }),
+	"failback_after":   setParsed(setFailbackAfter),
+	"follow_worker":    setParsed(setFollowWorker),
+	"retain_bytes":     setParsed(func(c *fsm.Config, v setting.Value) { c.RetainBytes = v.Int() }),
+	"max_attempts":     setParsed(func(c *fsm.Config, v setting.Value) { c.MaxAttempts = int(v.Int()) }),
+	"identify_reserve": setParsed(func(c *fsm.Config, v setting.Value) { c.IdentifyReserve = int(v.Int()) }),
+	"rest_per_second":  setParsed(func(c *fsm.Config, v setting.Value) { c.RESTPerSecond = int(v.Int()) }),
+	"alert_error_text": setParsed(func(c *fsm.Config, v setting.Value) { c.AlertErrorText = new(v.Bool()) }),
+}
+
+// fieldDecoders read the settings whose values have a structure, and which only a file can set.
+var fieldDecoders = map[string]func(c *fsm.Config, n ast.Node) error{"presence": decodePresence, "caches": decodeCaches}
+
+// set gives a setting the value that a person has typed.
+func (c botConfig) set(row setting.Row, text string) error {
+	switch {
+	case row.StoredIn() == setting.SettingsField:
+		return setEntry(&c.Settings, row, text)
+	case row.Field == setting.WorkerField:
+		return setEntry(&c.WorkerSettings, row, text)
+	case row.Key == status.KeyAlertErrorText && text == valueDefault:
+		c.AlertErrorText = nil
+		return nil
+	}
+	value, err := row.Type.Parse(text)
+	if err != nil {
+		return err
+	}
+	return fieldSetters[row.Key](c, string(value))
+}
+
+// setEntry sets or removes a setting that is kept as a text in a map.
+func setEntry(entries *map[string]string, row setting.Row, text string) error {
+	if text == valueDefault {
+		delete(*entries, row.Key)
+		return nil
+	}
+	value, err := row.Type.Parse(text)
+	if err != nil {
+		return err
+	}
+	if *entries == nil {
+		*entries = make(map[string]string)
+	}
+	(*entries)[row.Key] = string(value)
+	return nil
+}
 
 // appKey is the section with the author's own settings, for all bots or for one. Only the author's
 // program interprets it.
 const appKey = "app"
 
+// botKeys returns the keys of a bot's section in the configuration file.
 func botKeys() []string {
 	names := []string{appKey}
-	for _, k := range botKeyTable {
-		names = append(names, k.name)
+	for _, row := range setting.Rows {
+		if row.Scope != setting.Secret {
+			names = append(names, row.Key)
+		}
 	}
 	return names
 }
 
-// keyDefaults returns the default of each key that `config get` lists, for that command and for the reference.
+// keyDefaults returns the default of each key that `config get` lists.
 func keyDefaults() map[string]string {
 	defaults := make(map[string]string)
-	for _, line := range configLines(fsm.DefaultConfig()) {
-		defaults[line.key] = line.value
-	}
-	flags := startFlags()
-	for _, k := range overridingKeys() {
-		defaults[k.name] = flags.Lookup(strings.ReplaceAll(k.name, "_", "-")).Value.String()
-	}
-	for _, k := range botKeyTable {
-		if k.unset != "" {
-			defaults[k.name] = k.unset
+	for _, row := range setting.Rows {
+		if row.Scope != setting.Local {
+			defaults[row.Key] = shownValue(row, row.Default)
 		}
-	}
-	for _, k := range secretURLKeys {
-		defaults[k.name] = fsm.WebhookOff
 	}
 	return defaults
 }
 
+// shownValue writes a value so that a file can have it.
+func shownValue(row setting.Row, value string) string {
+	if row.Type.IsText {
+		return strconv.Quote(value)
+	}
+	return value
+}
+
 // apply puts a section of the file into a configuration.
 func (f *file) apply(c botConfig, bot string, section map[string]entry) error {
-	for _, k := range botKeyTable {
-		e, ok := section[k.name]
-		if !ok {
+	for _, row := range setting.Rows {
+		e, ok := section[row.Key]
+		if !ok || row.StoredIn() == "" {
 			continue
 		}
-		if err := f.applyKey(c, k, e); err != nil {
-			return usagef("%s:%d: bots: %s: %s: %w", f.path, e.line, bot, k.name, err)
+		if err := f.applyKey(c, row, e); err != nil {
+			return usagef("%s:%d: bots: %s: %s: %w", f.path, e.line, bot, row.Key, err)
 		}
 	}
 	return nil
 }
 
-func (f *file) applyKey(c botConfig, k botKey, e entry) error {
-	switch {
-	case k.decode != nil:
-		return k.decode(c.Config, e.node)
-	case k.set != nil:
-		value, err := f.words(e)
-		if err != nil {
-			return err
-		}
-		return k.set(c, value)
+func (f *file) applyKey(c botConfig, row setting.Row, e entry) error {
+	if decode := fieldDecoders[row.Key]; decode != nil {
+		return decode(c.Config, e.node)
 	}
-	return nil
+	value, err := f.words(e)
+	if err != nil {
+		return err
+	}
+	return c.set(row, value)
 }
 
 func setAPI(c botConfig, v string) (err error) {
@@ -242,38 +208,23 @@ func setPlacement(c botConfig, v string) error {
 	return nil
 }
 
-func parseBoolSetting(v string) (bool, error) {
-	isOn, err := userinput.Bool(v)
-	if err != nil {
-		return false, fmt.Errorf("invalid value %q: %w", v, err)
+// setParsed makes a setter for a value that its row's type has checked completely.
+func setParsed(assign func(*fsm.Config, setting.Value)) func(botConfig, string) error {
+	return func(c botConfig, value string) error {
+		assign(c.Config, setting.Value(value))
+		return nil
 	}
-	return isOn, nil
 }
 
-func setFailback(c botConfig, v string) (err error) {
-	c.Failback, err = parseBoolSetting(v)
-	return err
+func setFailbackAfter(c *fsm.Config, v setting.Value) {
+	c.FailbackAfterMS = v.Duration().Milliseconds()
 }
 
-func setFollowWorker(c botConfig, v string) error {
-	follows, err := parseBoolSetting(v)
-	if err != nil {
-		return err
-	}
+func setFollowWorker(c *fsm.Config, follows setting.Value) {
 	c.FollowWorker = nil
-	if !follows {
-		c.FollowWorker = &follows
+	if !follows.Bool() {
+		c.FollowWorker = new(false)
 	}
-	return nil
-}
-
-func setFailbackAfter(c botConfig, v string) error {
-	d, err := userinput.Duration(v)
-	if err != nil || d < 0 || d > 24*time.Hour {
-		return fmt.Errorf("invalid duration %q: must be between 0s and 24h", v)
-	}
-	c.FailbackAfterMS = d.Milliseconds()
-	return nil
 }
 
 func setRetainTime(c botConfig, v string) error {
@@ -307,7 +258,12 @@ func setCatchUpBytes(c botConfig, v string) error {
 	if v == "default" {
 		v = "0"
 	}
-	return setSize(func(c *fsm.Config, n int64) { c.CatchUpBytes = n })(c, v)
+	n, err := userinput.Size(v, 1)
+	if err != nil {
+		return fmt.Errorf("%q: %w", v, err)
+	}
+	c.CatchUpBytes = n
+	return nil
 }
 
 func setCatchUpTime(c botConfig, v string) error {
@@ -337,28 +293,6 @@ func setEventDelay(c botConfig, v string) error {
 	}
 	c.EventDelayMS = new(d.Milliseconds())
 	return nil
-}
-
-func setSize(set func(*fsm.Config, int64)) func(botConfig, string) error {
-	return func(c botConfig, v string) error {
-		n, err := userinput.Size(v, 1)
-		if err != nil {
-			return fmt.Errorf("%q: %w", v, err)
-		}
-		set(c.Config, n)
-		return nil
-	}
-}
-
-func setNumber(set func(*fsm.Config, int64)) func(botConfig, string) error {
-	return func(c botConfig, v string) error {
-		n, err := userinput.Int(v)
-		if err != nil || n < 0 {
-			return fmt.Errorf("invalid number %q: must be an integer, 0 or greater", v)
-		}
-		set(c.Config, int64(n))
-		return nil
-	}
 }
 
 func setJournal(c botConfig, v string) error {

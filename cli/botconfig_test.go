@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
-	"slices"
 	"strings"
 	"testing"
 
@@ -16,8 +15,8 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/input/userinput"
+	"github.com/botnode/botnode/internal/operator/setting"
 	"github.com/botnode/botnode/node"
-	"github.com/botnode/botnode/node/cluster"
 )
 
 // parsed is a value of a file.
@@ -166,15 +165,17 @@ func TestTokensOfSeveralBots(t *testing.T) {
 	}
 }
 
-// TestDifferencesAreNamedAsKeys that people can type.
-func TestDifferencesAreNamedAsKeys(t *testing.T) {
-	for f := range reflect.TypeFor[fsm.Config]().Fields() {
-		field, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		if field == "worker_settings" { // its entries are keys of their own
-			continue
+// TestRowsHaveTheDefaultsInForce compares them with the flags, and with the fields of a new configuration.
+func TestRowsHaveTheDefaultsInForce(t *testing.T) {
+	for _, line := range configLines(fsm.DefaultConfig()) {
+		if row, _ := setting.Find(line.key); row.Default != line.value && row.Key != "intents" {
+			t.Errorf("%s is %s by default, but its row says %s", line.key, line.value, row.Default)
 		}
-		if key := cluster.ConfigKey(field); !slices.ContainsFunc(botKeyTable, func(k botKey) bool { return k.name == key }) {
-			t.Errorf("there is no key %s, for %s", key, field)
+	}
+	flags := startFlags()
+	for _, row := range setting.Rows {
+		if row.Scope == setting.OverridesFlag && text(flags, row.Flag()) != row.Default {
+			t.Errorf("--%s is %s by default, but its row says %s", row.Flag(), text(flags, row.Flag()), row.Default)
 		}
 	}
 }

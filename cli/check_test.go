@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/operator/setting"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
@@ -102,12 +103,15 @@ func TestCheckRefusesWhatStartDoes(t *testing.T) {
 			try(yml)
 		}
 	}
-	for _, k := range overridingKeys() { // a key refuses what its flag does
-		badBotValues[k.name] = badValues[k.name]
-	}
-	for _, k := range botKeyTable {
-		if len(badBotValues[k.name]) == 0 && k.name != "token_file" {
-			t.Errorf("no bad values for %s", k.name)
+	for _, row := range setting.Rows {
+		switch {
+		case row.Scope == setting.OverridesFlag: // a key refuses what its flag does
+			badBotValues[row.Key] = badValues[row.Key]
+		case row.StoredIn() == setting.SettingsField: // too long for a text, and of no other type
+			badBotValues[row.Key] = []string{strings.Repeat("x", 1<<16)}
+		}
+		if len(badBotValues[row.Key]) == 0 && row.StoredIn() != "" {
+			t.Errorf("no bad values for %s", row.Key)
 		}
 	}
 	for key, values := range badBotValues {

@@ -24,6 +24,7 @@ import (
 	"github.com/botnode/botnode/internal/base/plural"
 	"github.com/botnode/botnode/internal/input/userinput"
 	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/operator/setting"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -187,6 +188,11 @@ func configLines(c fsm.Config) []configLine {
 	if len(c.Presence) > 0 {
 		lines = append(lines, configLine{"presence", string(c.Presence)})
 	}
+	for _, key := range slices.Sorted(maps.Keys(c.Settings)) {
+		if row, isKnown := setting.FindEntry(key); isKnown { // `config apply` would refuse a file with another key
+			lines = append(lines, configLine{key, shownValue(row, c.Settings[key])})
+		}
+	}
 	for _, kind := range slices.Sorted(maps.Keys(c.Caches)) {
 		lines = append(lines, configLine{cachePrefix + kind, policyLine(c.Caches[kind])})
 	}
@@ -289,20 +295,20 @@ func setKeys(c botConfig, pairs []string) error {
 			}
 			continue
 		}
-		i := slices.IndexFunc(botKeyTable, func(k botKey) bool { return k.name == name })
+		row, isKnown := setting.Find(name)
 		switch {
 		case !ok:
 			return usagef("invalid argument %q: expected KEY=VALUE, such as intents=default", pair)
-		case i < 0 && slices.ContainsFunc(flags(scopeStart), func(d flagDef) bool { return d.key() == name }):
+		case !isKnown && slices.ContainsFunc(flags(scopeStart), func(d flagDef) bool { return d.key() == name }):
 			return usagef("%s is a setting of each node, and not of the bot: run `botnode setup --node-env %s=VALUE`, "+
 				"or, without setup, restart the nodes with --%s",
 				name, variablePrefix+strings.ToUpper(name), strings.ReplaceAll(name, "_", "-"))
-		case i < 0:
+		case !isKnown:
 			return usagef("unknown key %q: %s", name, keyHint(name, settableKeys()))
-		case botKeyTable[i].set == nil:
+		case row.StoredIn() == "" || fieldDecoders[name] != nil:
 			return usagef("%s can only be set in a file: see `botnode config apply`", name)
 		}
-		if err := botKeyTable[i].set(c, value); err != nil {
+		if err := c.set(row, value); err != nil {
 			return usagef("%s: %w", name, err)
 		}
 	}
@@ -401,11 +407,11 @@ func (a configCommands) printDiff(before, after []configLine) bool {
 	if len(changed) == 0 {
 		a.printf("no changes\n")
 	}
-	for _, k := range botKeyTable {
-		matches := func(key string) bool { return key == k.name || strings.HasPrefix(key, k.name+".") }
+	for _, row := range setting.Rows {
+		matches := func(key string) bool { return key == row.Key || strings.HasPrefix(key, row.Key+".") }
 		if slices.ContainsFunc(changed, matches) {
-			effect := cmp.Or(k.effectOfValue[next[k.name]], k.effect)
-			a.printf("%s\n", a.style.dim("  "+k.name+" takes effect: "+effect))
+			effect := cmp.Or(overlapEffects[row.Key][next[row.Key]], row.Effect)
+			a.printf("%s\n", a.style.dim("  "+row.Key+" takes effect: "+effect))
 		}
 	}
 	return len(changed) > 0

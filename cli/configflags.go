@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/operator/setting"
 	"github.com/botnode/botnode/node/status"
 	"github.com/botnode/botnode/worker/link"
 )
@@ -19,64 +20,10 @@ import (
 // valueDefault removes such a key, so that the nodes' flags count again.
 const valueDefault = "default"
 
-// How a change of such a key takes effect.
-const (
-	effectWithoutRestart = "immediately; nothing is restarted"
-	effectNextStart      = "at the bot's next start. A running bot keeps the old value until you run `botnode restart`"
-)
-
 // overlapEffects are the values that turn the overlap off, which the running bot follows at once.
 var overlapEffects = map[string]map[string]string{
-	link.KeyOverlap:   {"false": effectWithoutRestart},
-	link.KeyExclusive: {"true": "immediately for the overlap, and for the standby " + effectNextStart},
-}
-
-// overridingKeys returns the rows of botKeyTable for those keys. The webhook has none, since it is a secret.
-func overridingKeys() (keys []botKey) {
-	usage := func(flag string) string { return "overrides `--" + flag + "` on all nodes; default removes the key" }
-	for _, k := range link.SettingKeys {
-		key := botKey{name: k.Name, usage: usage(k.Flag()), set: setWorkerSetting(k), effect: effectNextStart}
-		key.effectOfValue = overlapEffects[k.Name]
-		if k.AtOnce {
-			key.effect = effectWithoutRestart
-		}
-		keys = append(keys, key)
-	}
-	return append(keys, botKey{
-		name: status.KeyAlertErrorText, usage: usage("alert-error-text"), set: setAlertErrorText,
-		effect: effectWithoutRestart,
-	})
-}
-
-func setWorkerSetting(key link.SettingKey) func(botConfig, string) error {
-	return func(c botConfig, value string) error {
-		if value == valueDefault {
-			delete(c.WorkerSettings, key.Name)
-			return nil
-		}
-		var parsed link.Settings
-		if err := key.Set(&parsed, value); err != nil {
-			return err
-		}
-		if c.WorkerSettings == nil {
-			c.WorkerSettings = make(map[string]string)
-		}
-		c.WorkerSettings[key.Name] = key.Text(&parsed)
-		return nil
-	}
-}
-
-func setAlertErrorText(c botConfig, value string) error {
-	if value == valueDefault {
-		c.AlertErrorText = nil
-		return nil
-	}
-	withText, err := parseBoolSetting(value)
-	if err != nil {
-		return err
-	}
-	c.AlertErrorText = &withText
-	return nil
+	link.KeyOverlap:   {"false": setting.WithoutRestart},
+	link.KeyExclusive: {"true": "immediately for the overlap, and for the standby " + setting.AtNextStart},
 }
 
 // warnOfOverridden warns of the variables for nodes that have no effect if the bot has the setting of the same name.
@@ -87,8 +34,10 @@ func (p *printer) warnOfOverridden(variables map[string]string) {
 				"`botnode config set` changes that setting, and restarts no node\n", variable, key)
 		}
 	}
-	for _, key := range overridingKeys() {
-		warn(variablePrefix+strings.ToUpper(key.name), key.name)
+	for _, row := range setting.Rows {
+		if row.Scope == setting.OverridesFlag {
+			warn(variablePrefix+strings.ToUpper(row.Key), row.Key)
+		}
 	}
 	warn(variablePrefix+"ALERT_WEBHOOK_FILE", status.KeyAlertWebhook)
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/internal/diagnostics/metrics"
 	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/operator/setting"
 	"github.com/botnode/botnode/node/report"
 	"github.com/botnode/botnode/proxy"
 	"github.com/botnode/botnode/transport"
@@ -47,12 +48,12 @@ func reference(extra []*cobra.Command) string {
 	section("start: seeds of the bot's configuration", "These set the initial configuration of a new bot. Once the bot exists, change it with `botnode config`.", scopeSeed)
 	section("run", "Pass the client key in `BOTNODE_CLIENT_KEY` or `--client-key-file`.", scopeRun)
 	section("Every command that speaks to a node", "Pass the admin token in `BOTNODE_ADMIN_TOKEN` or `BOTNODE_ADMIN_TOKEN_FILE`.", scopeGlobal)
-	b.WriteString("\n## A bot's section in the file\n\nThese keys go under `bots: NAME:`. `start` uses them for a new bot, and `config apply` for an existing one.\n\n| key | default | |\n|---|---|---|\n")
-	defaults := keyDefaults()
-	for _, k := range botKeyTable {
-		fmt.Fprintf(&b, "| `%s` | %s | %s |\n", k.name, defaults[k.name], pipes(k.usage))
-	}
-	fmt.Fprintf(&b, "| `%s` | | your own settings for this bot, which override the top-level `%s:`; local to this node, not replicated |\n", appKey, appKey)
+	b.WriteString("\n## A bot's section in the file\n\nThese keys go under `bots: NAME:`. `start` uses them for a new bot, and `config apply` for an existing one. " +
+		"A key can be set once its [rules version](upgrade.md#features-that-need-a-rules-version) is active.\n")
+	settingTable(&b, setting.Replicated, setting.OverridesFlag, setting.Local)
+	fmt.Fprintf(&b, "| `%s` | | your own settings for this bot, which override the top-level `%s:`; local to this node, not replicated | at the node's next start | |\n", appKey, appKey)
+	b.WriteString("\n## A bot's secret settings\n\n`botnode config set KEY` asks for the value. No file has these keys.\n")
+	settingTable(&b, setting.Secret)
 	commandTables(&b, newApp(Options{Extra: extra}).root)
 	b.WriteString("\n## The admin API\n\nRoutes are under `/v1`. Each requires a right of the admin token: operator includes read, and admin includes both. deploy includes read, and no other right includes deploy. " +
 		"Changing the Discord API address, or passing a session to `connect`, also requires admin, because the bot's token is sent to that address. " +
@@ -65,6 +66,26 @@ func reference(extra []*cobra.Command) string {
 	limitTable(&b)
 	metricTables(&b)
 	return b.String()
+}
+
+// settingTable writes the rows of some scopes.
+func settingTable(b *strings.Builder, scopes ...setting.Scope) {
+	b.WriteString("\n| key | default | | takes effect | rules version |\n|---|---|---|---|---|\n")
+	for _, row := range setting.Rows {
+		if !slices.Contains(scopes, row.Scope) {
+			continue
+		}
+		description := row.Description
+		if row.Scope == setting.OverridesFlag {
+			description = "overrides `--" + row.Flag() + "` on all nodes; default removes the key"
+		}
+		rules := ""
+		if row.Rules > 0 {
+			rules = fmt.Sprint(row.Rules)
+		}
+		fmt.Fprintf(b, "| `%s` | %s | %s | %s | %s |\n",
+			row.Key, shownValue(row, row.Default), pipes(description), row.Effect, rules)
+	}
 }
 
 // commandTables writes the section about commands.

@@ -9,6 +9,7 @@ import (
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/operator/setting"
 	"github.com/botnode/botnode/node"
 )
 
@@ -134,8 +135,8 @@ func seed(c botConfig, fs *pflag.FlagSet, seeded map[string]bool, bots int) erro
 			return usagef("--%s can't be used with %d bots: set it for each bot in the configuration file",
 				d.name, bots)
 		}
-		i := slices.IndexFunc(botKeyTable, func(k botKey) bool { return k.name == d.key() })
-		if err := botKeyTable[i].set(c, text(fs, d.name)); err != nil {
+		row, _ := setting.Find(d.key())
+		if err := c.set(row, text(fs, d.name)); err != nil {
 			return usagef("--%s: %w", d.name, err)
 		}
 	}

@@ -9,10 +9,13 @@ import (
 	"slices"
 
 	"github.com/botnode/botnode/cache"
+	"github.com/botnode/botnode/internal/operator/setting"
 )
 
 // Config is a bot's configuration, on which all nodes agree. The effects of commands depend on it, so it must not
 // differ between nodes. Flags and files only give it its first value, at the bot's first start.
+//
+// A new setting gets no field here, but a row in package setting. Its value is then an entry of Settings.
 type Config struct {
 	// API is the base URL of Discord's REST API, with its version.
 	API string `json:"api"`
@@ -68,6 +71,9 @@ type Config struct {
 	RESTPerSecond int `json:"rest_per_second,omitempty"`
 	// Caches maps a kind of cached object to its policy.
 	Caches map[string]CachePolicy `json:"caches,omitempty"`
+	// Settings has the settings from version 0.5 on that are set, by their keys. setting.Of reads them. The map is
+	// never changed in place.
+	Settings map[string]string `json:"settings,omitempty"`
 }
 
 // CachePolicy is one kind's policy as the configuration writes it.
@@ -148,6 +154,11 @@ func ParseConfig(raw []byte) (Config, error) {
 	if err := dec.Decode(&c); err != nil {
 		return c, err
 	}
+	for _, key := range slices.Sorted(maps.Keys(c.Settings)) {
+		if _, isKnown := setting.FindEntry(key); !isKnown {
+			return c, fmt.Errorf(`unknown key %q in "settings": check its spelling, and this node's version`, key)
+		}
+	}
 	if _, err := ParseShards(c.Shards); err != nil {
 		return c, fmt.Errorf("shards: %w", err)
 	}
@@ -199,32 +210,7 @@ func (c *Configure) apply(s *State) Result {
 	if err := json.Unmarshal(c.Config, &cfg); err != nil {
 		return refused("the configuration is not valid JSON")
 	}
-	if !s.hasRules(rulesConsumers) { // drop the fields that an older node wouldn't read
-		cfg.CatchUpBytes = 0
-		cfg.CatchUpMS = 0
-	}
-	if !s.hasRules(rulesErasure) {
-		cfg.RetainMS = 0
-	}
-	if !s.hasRules(RulesEventDelay) {
-		cfg.EventDelayMS = nil
-	}
-	if !s.hasRules(RulesParts) {
-		cfg.WorkerParts = ""
-	}
-	if !s.hasRules(RulesInterruptions) {
-		cfg.InterruptedNotice = ""
-		cfg.DeadMenuNotice = ""
-	}
-	if !s.hasRules(rulesSettings) {
-		cfg.WorkerSettings = nil
-		cfg.AlertErrorText = nil
-		cfg.WorkerMaxMemory = 0
-		cfg.WorkerRestartAt = ""
-	}
-	if !s.hasRules(RulesHome) {
-		cfg.FollowWorker = nil
-	}
+	cfg.dropNewerSettings(s.Rules)
 	policies, err := cfg.Policies()
 	if err != nil {
 		return refused(err.Error())

@@ -8,6 +8,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/operator/setting"
 )
 
 // logConfigDiff logs where this node's flags and program differ from a bot's replicated configuration, which takes
@@ -29,31 +30,24 @@ func differing(a, b fsm.Config) (keys []string) {
 	y := fieldsOf(b)
 	for field := range x {
 		if !bytes.Equal(x[field], y[field]) {
-			keys = append(keys, ConfigKey(field))
+			keys = append(keys, configKey(field))
 		}
 	}
 	for field := range y {
 		if _, both := x[field]; !both {
-			keys = append(keys, ConfigKey(field))
+			keys = append(keys, configKey(field))
 		}
 	}
 	slices.Sort(keys)
 	return keys
 }
 
-// ConfigKey returns the user-facing key for a field of a configuration's JSON.
-func ConfigKey(field string) string {
-	switch field {
-	case "api":
-		return "discord_api"
-	case "failback_after_ms":
-		return "failback_after"
-	case "retain_ms":
-		return "retain_time"
-	case "catch_up_ms":
-		return "catch_up_time"
-	case "event_delay_ms":
-		return "event_delay"
+// configKey returns the user-facing key for a field of a configuration's JSON.
+func configKey(field string) string {
+	for _, row := range setting.Rows {
+		if row.Field == field {
+			return row.Key
+		}
 	}
 	return field
 }
@@ -62,9 +56,13 @@ func fieldsOf(c fsm.Config) (out map[string]json.RawMessage) {
 	if b, err := json.Marshal(c); err == nil {
 		_ = json.Unmarshal(b, &out) // can't fail: b was just marshaled
 	}
-	delete(out, "worker_settings") // each of them is a key of its own
-	for key, value := range c.WorkerSettings {
-		out[key] = json.RawMessage(value)
+	for member, entries := range map[string]map[string]string{
+		setting.WorkerField: c.WorkerSettings, setting.SettingsField: c.Settings,
+	} {
+		delete(out, member) // each of its entries is a key of its own
+		for key, value := range entries {
+			out[key] = json.RawMessage(value)
+		}
 	}
 	return out
 }

@@ -7,27 +7,22 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
-	"github.com/botnode/botnode/internal/input/userinput"
+	"github.com/botnode/botnode/internal/operator/setting"
 )
 
 // SettingKey is a field of Settings that belongs to the bot. A supervisor has it from a flag, and a key of the bot's
 // replicated configuration overrides that flag on all supervisors.
 type SettingKey struct {
-	// Name is the key in the configuration.
-	Name string
-	// AtOnce means that a running copy follows a change. Otherwise a copy keeps the value of its start, because its
-	// add-on or the replicated state has been told that value.
-	AtOnce bool
+	setting.Row
 	settingField
 }
 
-// settingField reads and writes one field of Settings as text.
+// settingField reads and writes one field of Settings.
 type settingField struct {
-	Set  func(s *Settings, value string) error
-	Text func(s *Settings) string
+	assign func(s *Settings, value setting.Value)
+	Text   func(s *Settings) string
 }
 
 // The names of the keys that contradict each other.
@@ -37,82 +32,74 @@ const (
 	KeyExclusive = "worker_exclusive"
 )
 
-// The names of the keys that nodes of 0.3 don't know.
+// The names of further keys that the code refers to.
 const (
 	KeyReplay         = "worker_replay"
 	KeyRestartBlocked = "worker_restart_blocked"
 )
 
-// SettingKeys is the only list of those fields.
-var SettingKeys = []SettingKey{
-	{"worker_reruns", false, settingField{setReruns, rerunsText}},
-	{"worker_match_by_order", false, switchField(func(s *Settings) *bool { return &s.MatchByOrder })},
-	{KeyOverlap, false, switchField(func(s *Settings) *bool { return &s.Overlap })},
-	{KeyExclusive, false, switchField(func(s *Settings) *bool { return &s.Exclusive })},
-	{KeyStandby, false, switchField(func(s *Settings) *bool { return &s.Standby })},
-	{"standby_stateless", false, switchField(func(s *Settings) *bool { return &s.StandbyStateless })},
-	{"worker_pace", false, switchField(func(s *Settings) *bool { return &s.Pace })},
-	{"worker_load_timeout", false, timeField(0, func(s *Settings) *int64 { return &s.LoadTimeoutMS })},
-	{"worker_event_timeout", false, timeField(time.Millisecond, func(s *Settings) *int64 { return &s.EventTimeoutMS })},
-	{KeyReplay, true, settingField{setReplay, replayText}},
-	{"worker_start_timeout", true, timeField(time.Millisecond, func(s *Settings) *int64 { return &s.StartTimeoutMS })},
-	{"worker_drain_timeout", true, timeField(time.Millisecond, func(s *Settings) *int64 { return &s.DrainTimeoutMS })},
-	{"worker_quiet_timeout", true, timeField(0, func(s *Settings) *int64 { return &s.QuietTimeoutMS })},
-	{"worker_canary", true, timeField(0, func(s *Settings) *int64 { return &s.CanaryMS })},
-	{"worker_linger", true, timeField(0, func(s *Settings) *int64 { return &s.LingerMS })},
-	{"worker_linger_voice", true, timeField(0, func(s *Settings) *int64 { return &s.VoiceLingerMS })},
-	{"worker_defer", true, switchField(func(s *Settings) *bool { return &s.Defer })},
-	{KeyRestartBlocked, true, switchField(func(s *Settings) *bool { return &s.RestartBlocked })},
+// settingFields has the field for each of those keys.
+var settingFields = map[string]settingField{
+	"worker_reruns":         wordField(RerunsCrash, func(s *Settings) *string { return &s.Reruns }),
+	"worker_match_by_order": switchField(func(s *Settings) *bool { return &s.MatchByOrder }),
+	KeyOverlap:              switchField(func(s *Settings) *bool { return &s.Overlap }),
+	KeyExclusive:            switchField(func(s *Settings) *bool { return &s.Exclusive }),
+	KeyStandby:              switchField(func(s *Settings) *bool { return &s.Standby }),
+	"standby_stateless":     switchField(func(s *Settings) *bool { return &s.StandbyStateless }),
+	"worker_pace":           switchField(func(s *Settings) *bool { return &s.Pace }),
+	"worker_load_timeout":   timeField(func(s *Settings) *int64 { return &s.LoadTimeoutMS }),
+	"worker_event_timeout":  timeField(func(s *Settings) *int64 { return &s.EventTimeoutMS }),
+	KeyReplay:               wordField(ReplayAll, func(s *Settings) *string { return &s.Replay }),
+	"worker_start_timeout":  timeField(func(s *Settings) *int64 { return &s.StartTimeoutMS }),
+	"worker_drain_timeout":  timeField(func(s *Settings) *int64 { return &s.DrainTimeoutMS }),
+	"worker_quiet_timeout":  timeField(func(s *Settings) *int64 { return &s.QuietTimeoutMS }),
+	"worker_canary":         timeField(func(s *Settings) *int64 { return &s.CanaryMS }),
+	"worker_linger":         timeField(func(s *Settings) *int64 { return &s.LingerMS }),
+	"worker_linger_voice":   timeField(func(s *Settings) *int64 { return &s.VoiceLingerMS }),
+	"worker_defer":          switchField(func(s *Settings) *bool { return &s.Defer }),
+	KeyRestartBlocked:       switchField(func(s *Settings) *bool { return &s.RestartBlocked }),
 }
 
-// Flag returns the name of the flag that the key overrides.
-func (k SettingKey) Flag() string { return strings.ReplaceAll(k.Name, "_", "-") }
+// SettingKeys lists the keys, in the order of their rows.
+var SettingKeys = settingKeys()
 
-func setReruns(s *Settings, value string) error {
-	if !slices.Contains([]string{RerunsAuto, RerunsCrash, RerunsNever, RerunsAlways}, value) {
-		return fmt.Errorf("invalid value %q: must be auto, never, crash or always", value)
+func settingKeys() (keys []SettingKey) {
+	for _, row := range setting.Rows {
+		if row.Field == setting.WorkerField {
+			keys = append(keys, SettingKey{row, settingFields[row.Key]})
+		}
 	}
-	s.Reruns = value
-	return nil
+	return keys
 }
 
-func rerunsText(s *Settings) string { return cmp.Or(s.Reruns, RerunsCrash) }
-
-func setReplay(s *Settings, value string) error {
-	if !slices.Contains([]string{ReplayCurrent, ReplayAll, ReplayNone}, value) {
-		return fmt.Errorf("invalid value %q: must be current, all or none", value)
+// Set gives the key's field a value, or leaves it as it is and returns an error.
+func (k SettingKey) Set(s *Settings, text string) error {
+	value, err := k.Type.Parse(text)
+	if err == nil {
+		k.assign(s, value)
 	}
-	s.Replay = value
-	return nil
+	return err
 }
 
-func replayText(s *Settings) string { return cmp.Or(s.Replay, ReplayAll) }
+// wordField takes the word for which an empty field stands, as an older supervisor sends it.
+func wordField(ifEmpty string, of func(*Settings) *string) settingField {
+	return settingField{
+		assign: func(s *Settings, value setting.Value) { *of(s) = string(value) },
+		Text:   func(s *Settings) string { return cmp.Or(*of(s), ifEmpty) },
+	}
+}
 
 func switchField(of func(*Settings) *bool) settingField {
 	return settingField{
-		Set: func(s *Settings, value string) error {
-			isOn, err := userinput.Bool(value)
-			if err != nil {
-				return fmt.Errorf("invalid value %q: must be true or false", value)
-			}
-			*of(s) = isOn
-			return nil
-		},
-		Text: func(s *Settings) string { return strconv.FormatBool(*of(s)) },
+		assign: func(s *Settings, value setting.Value) { *of(s) = value.Bool() },
+		Text:   func(s *Settings) string { return strconv.FormatBool(*of(s)) },
 	}
 }
 
-func timeField(least time.Duration, milliseconds func(*Settings) *int64) settingField {
+func timeField(milliseconds func(*Settings) *int64) settingField {
 	return settingField{
-		Set: func(s *Settings, value string) error {
-			d, err := userinput.Duration(value)
-			if err != nil || d < least || d > 24*time.Hour {
-				return fmt.Errorf("invalid duration %q: must be between %v and 24h", value, least)
-			}
-			*milliseconds(s) = d.Milliseconds()
-			return nil
-		},
-		Text: func(s *Settings) string { return (time.Duration(*milliseconds(s)) * time.Millisecond).String() },
+		assign: func(s *Settings, value setting.Value) { *milliseconds(s) = value.Duration().Milliseconds() },
+		Text:   func(s *Settings) string { return (time.Duration(*milliseconds(s)) * time.Millisecond).String() },
 	}
 }
 
@@ -128,7 +115,7 @@ func (s *Settings) ContradictsExclusive() (key SettingKey, found bool) {
 }
 
 func findKey(name string) (key SettingKey, found bool) {
-	i := slices.IndexFunc(SettingKeys, func(k SettingKey) bool { return k.Name == name })
+	i := slices.IndexFunc(SettingKeys, func(k SettingKey) bool { return k.Key == name })
 	if i < 0 {
 		return key, false
 	}
@@ -152,7 +139,7 @@ func CheckOverrides(overrides map[string]string) error {
 			"set worker_overlap=true for an overlap, or worker_exclusive=default to remove the setting")
 	}
 	if key, found := s.ContradictsExclusive(); found {
-		return fmt.Errorf("%s and worker_exclusive are mutually exclusive: set one of them to default", key.Name)
+		return fmt.Errorf("%s and worker_exclusive are mutually exclusive: set one of them to default", key.Key)
 	}
 	return nil
 }
@@ -162,7 +149,7 @@ func CheckOverrides(overrides map[string]string) error {
 func (s Settings) With(overrides map[string]string) Settings {
 	s.Exclusive = false // a supervisor always sends the opposite of Overlap
 	for _, key := range SettingKeys {
-		if value, isSet := overrides[key.Name]; isSet {
+		if value, isSet := overrides[key.Key]; isSet {
 			_ = key.Set(&s, value) // an error leaves the field as it is
 		}
 	}
@@ -174,10 +161,11 @@ func (s Settings) With(overrides map[string]string) Settings {
 	return s
 }
 
-// Follow changes the settings of a running copy to those in force, as far as they take effect at once.
+// Follow changes the settings of a running copy to those in force, as far as they take effect at once. A copy
+// keeps the other values of its start, because its add-on or the replicated state has been told those values.
 func (s *Settings) Follow(inForce *Settings) {
 	for _, key := range SettingKeys {
-		if key.AtOnce {
+		if key.Effect != setting.AtNextStart {
 			_ = key.Set(s, key.Text(inForce)) // a value that a flag can't have is left as it is
 		}
 	}
@@ -187,7 +175,7 @@ func (s *Settings) Follow(inForce *Settings) {
 func (s *Settings) Texts() map[string]string {
 	texts := make(map[string]string)
 	for _, key := range SettingKeys {
-		texts[key.Name] = key.Text(s)
+		texts[key.Key] = key.Text(s)
 	}
 	delete(texts, KeyExclusive)
 	return texts
