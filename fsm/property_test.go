@@ -145,7 +145,8 @@ func epochs(s *State) map[string]uint64 {
 func TestReplicasAgree(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		one, two := newReplica(), newReplica()
-		g := &gen{t: t, favoursWorker: rapid.Bool().Draw(t, "favours worker")}
+		g := shrinkingGen(t)
+		g.chooseSubject()
 		begun := g.begun()
 		one.Apply(1, begun)
 		two.Apply(1, begun)
@@ -208,12 +209,15 @@ func (r *replica) restart(t *rapid.T) {
 func TestRepeatsAreHarmless(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		r := newReplica()
-		g := &gen{t: t}
+		g := shrinkingGen(t)
 		r.Apply(1, g.begun())
 		for index := uint64(2); index <= 120; index += 2 {
 			cmd := g.command(r.state)
 			entry := EncodeBatch([][]byte{Encode(r.state.Generation, cmd)})
 			first := r.Apply(index, entry).([]Result)[0]
+			// A worker without parts takes one step for each command, so a further step may be due now. Any command
+			// about the worker would take it, and it is no effect of the repeat.
+			r.state.reconcileConsumers()
 			digest := r.state.Digest()
 			second := r.Apply(index+1, entry).([]Result)[0]
 			if r.state.Digest() != digest {

@@ -257,6 +257,9 @@ func (sh *Shard) setOwed(list []Owed) {
 	sh.owed = nil
 	sh.Owes = 0
 	for _, o := range list {
+		if o.Times == 0 { // a snapshot wouldn't have it
+			continue
+		}
 		if sh.owed == nil {
 			sh.owed = make(map[uint64]uint32, len(list))
 		}
