@@ -21,4 +21,40 @@
 //   - A layout is a bot's number of shards.
 //   - The rules are a version number that selects the effects of commands: see [KnownRules].
 //   - The generation rises with each restore or recovery. Commands of an earlier generation are refused.
+//
+// # Files
+//
+// The core of a cluster:
+//
+//   - Nodes: nodes.go, nodediscord.go, handlers.go, placement.go, leadership.go
+//   - Shards: shards.go, shardset.go, shardreturn.go, pins.go, manual.go, growth.go
+//   - Gateway sessions: events.go, fragments.go, permits.go, reidentify.go, presence.go, succession.go, fingerprint.go
+//   - The journal: journal.go, audience.go, skips.go, readers.go, backlog.go, done.go, fail.go, yield.go,
+//     deadletters*.go, reasons.go
+//   - The store: kv*.go, expiry.go, ranking.go, locks.go, ticks*.go, timers*.go
+//   - Caches: arrival*.go, invitations.go, repair.go, sweep.go
+//   - Bots: config*.go, removal.go, held.go, alertwebhook.go, heartbeat.go
+//
+// The machine itself:
+//
+//   - The state: state.go, view.go, tree.go
+//   - Commands: command.go, kind.go, rules.go, result.go, batch.go, wire.go
+//   - Applying the log: machine.go, changes.go, effort.go
+//   - Snapshots and the digest: snapshot*.go, metadata.go, extensions.go, digest.go, statehash.go
+//   - Backups and restores: backups.go, renewal.go, strip.go
+//
+// Further parts of the state:
+//
+//   - Requests to Discord: remembered_answers*.go, step_names.go, interactions.go, deferrals.go
+//   - The proxy's clients: client*.go
+//   - Certificates and tokens: certificates*.go, admintokens.go, bottokens.go
+//   - Erasures: erase*.go
+//   - The list of errors: errorlist*.go, distinct.go
+//
+// Workers:
+//
+//   - Copies and their events: worker.go, consumer*.go, checkpoints.go
+//   - Where a worker runs: workernodes.go, workerhome*.go, workerdisk.go, workerhandicap.go
+//   - Parts: workerparts*.go, shardlist.go
+//   - Files, releases, variables and execs: files*.go, releases*.go, env*.go, execs*.go
 package fsm
