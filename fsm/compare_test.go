@@ -149,7 +149,7 @@ func (c *comparer) treeItems(v reflect.Value) (items []any, isTree bool) {
 	if !isOfPages && v.Type().PkgPath() != "github.com/tidwall/btree" {
 		return nil, false
 	}
-	sized, isTree := v.Addr().Interface().(interface{ Len() int })
+	sized, isTree := reflect.TypeAssert[interface{ Len() int }](v.Addr())
 	if !isTree || sized.Len() == 0 {
 		return nil, isTree
 	}

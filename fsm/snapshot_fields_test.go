@@ -2,7 +2,9 @@ package fsm
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -16,6 +18,20 @@ func TestGoldenAddedFields(t *testing.T) {
 	var lines formats.Lines
 	lines.Add("Shard.AwaitsRepair", b.state.encodeAddedFields())
 	golden(t, "fields.txt", lines.String())
+}
+
+// releasedFields has the rules of the released rows of addedFields, by their numbers.
+var releasedFields = map[int]uint64{}
+
+// Under released rules, a new field would be in snapshots that the release can't read.
+func TestEachAddedFieldHasTheRulesThatAddedIt(t *testing.T) {
+	for number, row := range addedFields {
+		want := cmp.Or(releasedFields[number], KnownRules)
+		if got := reflect.ValueOf(row).FieldByName("rules").Uint(); got != want {
+			t.Errorf("row %d has rules %d, want %d. A new field takes KnownRules, "+
+				"and one that has been released is listed in releasedFields", number, got, want)
+		}
+	}
 }
 
 func TestAnAddedFieldIsSavedFromItsRulesOn(t *testing.T) {
