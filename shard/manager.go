@@ -53,6 +53,8 @@ type Manager struct {
 	started atomic.Bool              // Start was called; changes replayed before that needn't be queued
 	// stalledAt is protocol.Leader.StalledAt.
 	stalledAt atomic.Int64
+	// repairing is the owner loop that has the turn to repair its shard's cache, or nil.
+	repairing atomic.Pointer[ownerLoop]
 
 	mu      sync.RWMutex // guards what follows
 	owners  map[fsm.ShardRef]*ownerLoop

@@ -106,6 +106,7 @@ func newOwnerLoop(m *Manager, bot *BotOptions, ref fsm.ShardRef) *ownerLoop {
 		urgent:  make(chan struct{}, 1),
 		guesser: m.guesserOf(ref.Bot),
 	}
+	ol.owner.TakeRepairTurn = ol.takeRepairTurn
 	ol.status.Store(&Status{})
 	ol.beat.Store(&heartbeat{})
 	ol.stateChanged.Store(true)
@@ -175,11 +176,14 @@ func (ol *ownerLoop) run() {
 			}
 		}
 		ol.endFlushes()
+		ol.releaseRepairTurn()
 		ol.publish()
 	}
 }
 
-// drain handles the other queued inputs, so that status and timers are not recomputed for every event.
+// drain handles the other queued inputs, so that status and timers are not recomputed for every event. It
+// ends at a mark, because the mail waits meanwhile: a thousand guilds take a second, and the answer to the last batch
+// would hold up the next one for that long.
 func (ol *ownerLoop) drain() {
 	for range cap(ol.events) {
 		if !ol.canRead() {
@@ -188,6 +192,9 @@ func (ol *ownerLoop) drain() {
 		select {
 		case in := <-ol.events:
 			ol.step(in)
+			if _, isMark := in.(mark); isMark {
+				return
+			}
 		default:
 			return
 		}

@@ -8,6 +8,21 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
+// The answer to a batch comes by mail, and the next batch waits for it.
+func TestFloodOfEventsLetsTheMailThrough(t *testing.T) {
+	bot := &BotOptions{Name: "default"}
+	m, _ := newTestManager(t, bot)
+	ol := newOwnerLoop(m, bot, fsm.ShardRef{Bot: bot.Name, Shard: testShard})
+	for range 2 {
+		ol.events <- protocol.EventRead{}
+		ol.events <- mark{reached: make(chan struct{})}
+	}
+	ol.drain()
+	if left := len(ol.events); left != 2 {
+		t.Errorf("%d inputs are left, want the two behind the first mark", left)
+	}
+}
+
 func TestDeadlineThatPassedSinceTheLastStepIsKept(t *testing.T) {
 	bot := &BotOptions{Name: "default"}
 	m, _ := newTestManager(t, bot)

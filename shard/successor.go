@@ -37,6 +37,18 @@ func (ol *ownerLoop) promoteSuccessor() {
 	}
 }
 
+// takeRepairTurn implements protocol.Owner.TakeRepairTurn. A shard that is refused asks again at its next Tick.
+func (ol *ownerLoop) takeRepairTurn() bool {
+	return ol.m.repairing.CompareAndSwap(nil, ol) || ol.m.repairing.Load() == ol
+}
+
+// releaseRepairTurn leaves the turn to another shard, if this one has it and no longer needs it.
+func (ol *ownerLoop) releaseRepairTurn() {
+	if ol.m.repairing.Load() == ol && !ol.owner.NeedsRepairTurn() {
+		ol.m.repairing.Store(nil)
+	}
+}
+
 // warnVoiceCalls warns of the voice calls that end because a shard's guilds get a new session.
 func (ol *ownerLoop) warnVoiceCalls(to fsm.ShardKey) {
 	calls := 0

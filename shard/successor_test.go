@@ -12,6 +12,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"
+	"github.com/botnode/botnode/shard/protocol"
 )
 
 // recorder notes what its handler gets, by guild.
@@ -53,6 +54,40 @@ func TestSessionIsSucceeded(t *testing.T) {
 			ids = append(ids, session(w.m))
 		}
 		w.judge(1, 50)
+	})
+}
+
+// A repair has a shard's guilds in memory twice, so renewing all shards at once would double a node's memory.
+func TestShardsOfANodeAreRenewedInTurn(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		w := busyWorld(t)
+		w.p.do(&fsm.Succession{Bot: "default", Total: 2, On: true})
+		isSettled := func() (is bool) {
+			w.m.o.Machine.View(func(_ uint64, s *fsm.State) {
+				b := s.Bot("default")
+				is = b.Layout == 2 && !slices.ContainsFunc(b.Shards(), func(sh fsm.Shard) bool { return sh.IsRenewing() })
+			})
+			return is
+		}
+		wait.Until(t, "the bot has two shards", isSettled)
+		identifies := w.d.Ledger().Summary().Identifies
+		w.p.do(&fsm.Succession{Bot: "default", Rev: 1, Total: 2, Shards: []uint32{0, 1}, On: true})
+		wait.Until(t, "both shards are renewed", func() bool {
+			successors := 0
+			for _, s := range w.m.Status() {
+				if s.Next != protocol.Idle {
+					successors++
+				}
+			}
+			if successors > 1 {
+				t.Fatalf("%d shards have a successor at once", successors)
+			}
+			return isSettled()
+		})
+		if got := w.d.Ledger().Summary().Identifies - identifies; got != 2 {
+			t.Errorf("%d IDENTIFYs, want one for each shard", got)
+		}
+		w.judge(2, 50)
 	})
 }
 

@@ -111,6 +111,10 @@ type Owner struct {
 	// Cached returns a frozen copy of the bot's cache, as this node has applied it. It is called only if View.Repairs
 	// is set.
 	Cached func() *cache.Cache
+	// TakeRepairTurn reports whether this shard may begin a successor that repairs the cache. A repair has the shard's
+	// guilds in memory twice, so a node's shards take turns. The turn lasts while NeedsRepairTurn says so. It is called
+	// only if View.Repairs is set.
+	TakeRepairTurn func() bool
 
 	view          View
 	freshUntil    Time // until when this node may act

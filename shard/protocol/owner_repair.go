@@ -41,10 +41,18 @@ type repair struct {
 	isOver bool                // the last Repair is committed
 }
 
+// repairsCache reports whether a successor for that shard repairs the cache.
+func (o *Owner) repairsCache(to fsm.ShardKey) bool { return o.view.Repairs && to == o.Shard }
+
+// NeedsRepairTurn reports whether the owner has a fresh cache, or a successor that is going to fill one.
+func (o *Owner) NeedsRepairTurn() bool {
+	return o.repair != nil || o.next.phase != Idle && o.repairsCache(o.next.to)
+}
+
 // beginRepair returns the repair for the successor whose READY has come, or nil if that session is to repair nothing.
 func (o *Owner) beginRepair(in *ReadyRead) *repair {
 	n := &o.next
-	if !o.view.Repairs || n.to != o.Shard {
+	if !o.repairsCache(n.to) {
 		return nil
 	}
 	r := &repair{

@@ -76,7 +76,8 @@ func (o *Owner) planSuccessor(now Time) {
 	switch n.phase {
 	case Idle:
 		// A successor starts only beside an old session that is running, and whose READY is applied.
-		if o.successorWanted() && o.conn.phase == Live && !o.conn.readyPending && o.fresh(now) && now >= n.retryAt {
+		isDue := o.successorWanted() && o.conn.phase == Live && !o.conn.readyPending && o.fresh(now) && now >= n.retryAt
+		if isDue && (!o.repairsCache(o.view.Successor) || o.TakeRepairTurn()) {
 			o.connSeq++
 			n.conn = conn{
 				id: o.connSeq, phase: Dialing, epoch: o.view.Epoch, gen: o.view.Generation,

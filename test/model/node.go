@@ -107,6 +107,7 @@ func (n *node) boot() {
 		n.owners = append(n.owners, &ownerBox{k: k, moved: true, conns: make(map[uint64]*dconn), o: &protocol.Owner{
 			Bot: botName, Shard: n.s.key(k), Self: n.ref, Timing: n.s.timing,
 			Rand: n.s.rng.Float64, Cached: n.frozenCache,
+			TakeRepairTurn: func() bool { return true }, // so that repairs of several shards overlap too
 		}})
 	}
 	if snap := n.s.oracle.snapshot; snap != nil && n.s.knobs.Snapshots && n.s.chance(0.5) && n.applied >= snap.index {
