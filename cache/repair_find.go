@@ -92,22 +92,6 @@ func (f *repairFinder) limitUsers() {
 	}
 }
 
-// list walks the objects of a kind that this call compares.
-func (f *repairFinder) list(c *Cache, kind Kind) Objects {
-	guild := discord.Snowflake(f.out.guild)
-	if kind != Members && kind != Presences {
-		return c.GuildList(kind, guild, 0)
-	}
-	return func(yield func(discord.Snowflake, []byte) bool) {
-		for user, obj := range c.GuildList(kind, guild, f.from) {
-			isBeyond := f.Next != 0 && user >= f.Next
-			if isBeyond || !yield(user, obj) {
-				return
-			}
-		}
-	}
-}
-
 // kindEvents names the events that create, change and delete an object of a kind. gone, if set, turns a cached object
 // into the payload of its deletion.
 type kindEvents struct {
@@ -144,65 +128,6 @@ var repairedOneByOne = []kindEvents{
 		kind: VoiceStates, create: "VOICE_STATE_UPDATE", update: "VOICE_STATE_UPDATE", delete: "VOICE_STATE_UPDATE",
 		gone: func(cached []byte) []byte { return jsonscan.Merge(nil, cached, []byte(`{"channel_id":null}`), nil) },
 	},
-}
-
-// optionalFields names the field of a kind that Discord leaves out when it no longer applies. Other fields that only
-// the cached object has are taken for those that only events have.
-var optionalFields = [kindCount]string{Threads: "member", VoiceStates: "self_stream"}
-
-// listChanges is how a guild's cached objects of one kind differ from the fresh ones.
-type listChanges struct {
-	created, updated [][]byte // the fresh objects
-	deleted          [][]byte // the cached objects
-}
-
-func (l *listChanges) isEmpty() bool { return len(l.created)+len(l.updated)+len(l.deleted) == 0 }
-
-// compare compares the guild's objects of a kind.
-func (f *repairFinder) compare(kind Kind) (changes listChanges) {
-	if f.cached.tables[kind].policy.Mode == Off {
-		return changes
-	}
-	guild := discord.Snowflake(f.out.guild)
-	for id, fresh := range f.list(f.fresh, kind) {
-		f.Compared++
-		cached, isCached := f.cached.Object(kind, Ref{guild, id})
-		optional := optionalFields[kind]
-		switch {
-		case !isCached:
-			changes.created = append(changes.created, fresh)
-		case optional != "" && jsonscan.Get(cached, optional) != nil && jsonscan.Get(fresh, optional) == nil:
-			changes.deleted = append(changes.deleted, cached) // an update wouldn't remove the field
-			changes.created = append(changes.created, fresh)
-		case !hasFields(f.cached.completed(kind, uint64(id), cached), fresh, noFields):
-			changes.updated = append(changes.updated, fresh)
-		}
-	}
-	var unlisted [][]byte
-	for id, cached := range f.list(f.cached, kind) {
-		f.Compared++
-		if !f.fresh.tables[kind].recs.has(key{f.out.guild, uint64(id)}) {
-			unlisted = append(unlisted, cached)
-		}
-	}
-	if len(unlisted) > 0 && f.isListedWhole(kind) {
-		changes.deleted = append(changes.deleted, unlisted...)
-	}
-	return changes
-}
-
-// isListedWhole reports whether Discord has listed all of the guild's objects of a kind.
-func (f *repairFinder) isListedWhole(kind Kind) bool {
-	// A larger guild comes without its presences (events/gateway-events.mdx, "Guild Create").
-	const mostWithPresences = 75_000
-	switch kind {
-	case Members:
-		return f.fresh.MembersComplete(discord.Snowflake(f.out.guild))
-	case Presences:
-		members, _ := jsonscan.Int(f.out.members)
-		return members <= mostWithPresences
-	}
-	return true
 }
 
 // oneByOne adds an event for each object of a kind that differs.

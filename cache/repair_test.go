@@ -82,6 +82,24 @@ func TestOrderAndFurtherFieldsNeedNoRepair(t *testing.T) {
 	}
 }
 
+// The garbage of a comparison decides how far a node's memory rises during a renewal.
+func TestEqualObjectsAreComparedWithoutGarbage(t *testing.T) {
+	const users = 250
+	c, fresh := cacheOfGuild(guildOfUsers(1, users, users)), cacheOfGuild(guildOfUsers(1, users, users))
+	if allocations := testing.AllocsPerRun(10, func() { c.FindRepairs(fresh, 100, 0) }); allocations >= users {
+		t.Errorf("%v allocations for %d members and their presences", allocations, users)
+	}
+}
+
+func TestRepairFindsTheLastMessageOfAnEqualChannel(t *testing.T) {
+	const guild = `{"id":"100","channels":[{"id":"201"}]}`
+	message := testEvent{"MESSAGE_CREATE", `{"guild_id":"100","channel_id":"201","id":"6"}`}
+	c := cacheOfGuild(guild)
+	repairGuild(c, cacheOfGuild(guild, message))
+	channel, _ := c.Channel(201)
+	same(t, "the channel", channel, `{"id":"201","last_message_id":"6"}`)
+}
+
 func TestRepairOfPeople(t *testing.T) {
 	const d = `{"guild_id":"100","member_count":2,"listed_members":[],"events":[` +
 		`{"t":"GUILD_MEMBER_UPDATE"},{"t":"PRESENCE_UPDATE"},{"t":"GUILD_UPDATE"}]}`
