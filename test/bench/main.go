@@ -31,7 +31,7 @@ func main() { os.Exit(run()) }
 var (
 	goalParts = "ordinary,handlers,slow,silence,kill,restart,worker-stops,worker-cpu,worker-failover," +
 		testParts()
-	otherParts = "rates,scale,cycles,firehose,kv,timers,memory,sizes,arrival,cache,snapshot,proxy"
+	otherParts = "rates,scale,renewal,cycles,firehose,kv,timers,memory,sizes,arrival,cache,snapshot,proxy"
 )
 
 // allSides are the names of all ways to run the ordinary bot.
@@ -61,7 +61,7 @@ func parseFlags() (o options, err error) {
 	flag.StringVar(&setting, "set", "", "KEY=VALUE of the bot's configuration, as for botnode config set")
 	flag.BoolVar(&clusterTLS, "tls", false, "have the nodes speak TLS to each other")
 	rates := flag.String("rates", "50,0,200,2000,2000p",
-		"rates: events a second; with p, nine of ten are presences. scale and cycles take the first")
+		"rates: events a second; with p, nine of ten are presences. scale, renewal and cycles take the first")
 	further := flag.Int("further", 0, "rates: handlers of messages that the bot has beyond its four")
 	flag.StringVar(&profiles, "profile", "", "rates: a folder for a CPU profile of each node, taken after each rate")
 	flag.IntVar(&o.events, "events", 400_000, "firehose, kv: how many events")
@@ -110,6 +110,7 @@ func (o options) parts(ctx context.Context, g *goals, w *workerGoals, tests *tes
 		{"worker-failover", func() error { return w.failover(ctx) }},
 		{"rates", func() error { return rates(ctx, o.sides, o.traffic, o.span) }},
 		{"scale", func() error { return scale(ctx, t, o.sides, o.traffic[0], o.span) }},
+		{"renewal", func() error { return renewal(ctx, t, o.sides, o.traffic[0], o.span) }},
 		{"cycles", func() error { return cycles(ctx, t, o.traffic[0], 2) }},
 		{"firehose", func() error {
 			return errors.Join(throughput(ctx, t, stockBinary, o.builtin, o.events), foreign(ctx, t, o.events))

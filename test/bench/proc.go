@@ -152,6 +152,11 @@ func (p *proc) rss() int64 { return p.counter("status", "VmRSS") * 1024 }
 // peak returns the most resident memory that the process has had.
 func (p *proc) peak() int64 { return p.counter("status", "VmHWM") * 1024 }
 
+// forgetPeak sets the peak to the present resident memory: see proc_pid_clear_refs(5).
+func (p *proc) forgetPeak() error {
+	return os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", p.PID()), []byte("5"), 0)
+}
+
 // settled returns the resident memory once it no longer falls: the runtime gives memory back little by little.
 func (p *proc) settled(ctx context.Context) int64 {
 	low := p.rss()

@@ -18,6 +18,11 @@ type scaleRun struct {
 
 // scale loads a bot's guilds, sends traffic for a time, and then has a node come back from a crash.
 func scale(ctx context.Context, t *table, sides []side, load traffic, d time.Duration) error {
+	return onEachSide(ctx, t, sides, func(r scaleRun) error { return r.measure(ctx, load, d) })
+}
+
+// onEachSide starts each side that has nodes in turn, and measures it.
+func onEachSide(ctx context.Context, t *table, sides []side, measure func(scaleRun) error) error {
 	world := ordinaryWorld()
 	world.TrimOnHeartbeat = true // or the simulator would keep all guilds and events for a replay, and fill the memory
 	for _, s := range sides {
@@ -31,7 +36,7 @@ func scale(ctx context.Context, t *table, sides []side, load traffic, d time.Dur
 		}
 		r := scaleRun{c, t.of(s.String(), "")}
 		r.figures.add("first start, until the bot answers", "", "%.0f s", (time.Since(begun) - warmUp).Seconds())
-		if err = r.measure(ctx, load, d); err != nil {
+		if err = measure(r); err != nil {
 			err = fmt.Errorf("%v: %w\n%s", s, err, c.logs())
 		}
 		c.close()
@@ -104,16 +109,8 @@ func (r scaleRun) comeBack(ctx context.Context, node *proc, what string, losesDi
 
 // comeBackEmpty replaces a node by one with an empty disk, under load.
 func (r scaleRun) comeBackEmpty(ctx context.Context, node *proc, load traffic) error {
-	loading, stop := context.WithCancel(ctx)
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		_ = r.send(loading, load, longestLoad) // it is ended early
-	}()
-	defer func() {
-		stop()
-		<-ended
-	}()
+	stopLoad := r.inBackground(ctx, load.load(longestLoad))
+	defer stopLoad()
 	begun := time.Now()
 	if err := r.comeBack(ctx, node, "back from an empty disk, under load", true); err != nil {
 		return err
