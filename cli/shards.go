@@ -60,7 +60,7 @@ func (a shardCommands) renew() *cobra.Command {
 		if got.Succeeding {
 			a.printf("shard %d of %d keeps its session until a new one takes over\n", got.ID, got.Total)
 			a.warnf("the shard hasn't switched to its new session yet: " +
-				"check `botnode status` to see whether Discord rejected the session\n")
+				"it may wait for another shard's renewal, or `botnode status` shows that Discord rejected it\n")
 			return nil
 		}
 		if got.State != "ready" {
