@@ -20,6 +20,7 @@ func repairingBench(t *testing.T, owes uint64) (b *ownerBench, did string) {
 	cached.Apply(int(ownerShard.Index), int(ownerShard.Layout), discord.EventGuildCreate, []byte(guild("stale")))
 	b = identifyingBench(t)
 	b.o.Cached = cached.Freeze
+	b.o.TakeRepairTurn = func() bool { return true }
 	b.apply(func(v *View) { v.Repairs = true })
 	b.step(ReadyRead{Conn: b.next(), SID: "new", URL: "wss://new", S: 1, Raw: []byte(`{"guilds":[{"id":"7"}]}`)})
 	b.apply(func(v *View) { v.HasPermit = false })
@@ -55,8 +56,26 @@ func TestNoEventComesBetweenAComparisonAndItsRepair(t *testing.T) {
 	b.want(b.answer(fsm.Result{C: 2}), "Events(2..3)")
 	b.want(b.apply(nil), "") // the applied state still asks for a successor
 	b.want(b.apply(func(v *View) { v.AwaitsRepair, v.Successor = false, fsm.ShardKey{} }), "")
-	if b.o.repair != nil {
-		t.Error("the fresh cache is kept")
+	if b.o.repair != nil || b.o.NeedsRepairTurn() {
+		t.Error("the fresh cache or the turn is kept")
+	}
+}
+
+func TestSuccessorWaitsForItsTurn(t *testing.T) {
+	b := newOwnerBench(t)
+	b.live()
+	isFree := false
+	b.o.TakeRepairTurn = func() bool { return isFree }
+	b.want(b.apply(func(v *View) { v.Repairs, v.Successor = true, ownerShard }), "")
+	b.want(b.read(11), "Events(10..11)")
+	isFree = true
+	b.want(b.step(Tick{}), "Dial()")
+	if !b.o.NeedsRepairTurn() {
+		t.Error("the successor doesn't keep the turn")
+	}
+	b.step(Closed{Conn: b.next(), Verdict: discord.VerdictFatal})
+	if b.o.NeedsRepairTurn() {
+		t.Error("a successor that Discord has refused keeps the other shards waiting")
 	}
 }
 

@@ -21,7 +21,8 @@ func (r scaleRun) renew(ctx context.Context, load traffic, d time.Duration) erro
 	if err != nil {
 		return err
 	}
-	r.figures.add("answers before: p50, p99, slowest", "", "%.0f, %.0f, %.0f ms", usual.median, usual.p99, usual.slowest)
+	r.figures.add("answers before: p50, p99, slowest", "", "%.0f, %.0f, %.0f ms",
+		usual.median, usual.p99, usual.slowest)
 	owner := r.ownerOfFirstShard()
 	if owner == nil {
 		return fmt.Errorf("no node owns shard 0: %+v", r.status(r.nodes[0]).Shards)
