@@ -253,9 +253,6 @@ func (p Past) With(later []*Entry) Past {
 // Cache rebuilds the cache, and returns it frozen. The result lacks the members that the cluster has fetched for itself
 // since the checkpoint.
 func (p Past) Cache() *cache.Cache {
-	if len(p.entries) == 0 {
-		return p.frozen
-	}
 	c := p.frozen.ThawUnder(p.policies)
 	c.Follow(p.effects)
 	for _, e := range p.entries {

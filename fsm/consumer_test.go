@@ -78,6 +78,24 @@ func (b *bench) messages(n int) {
 	}
 }
 
+// A checkpoint that comes from a snapshot has the present policies. So one that doesn't must show the same.
+func TestThePastFollowsThePresentPolicies(t *testing.T) {
+	b := workerBench(t, "")
+	b.must(offer(1, joe), identify(1))
+	b.messages(1)
+	b.must(&Configure{Bot: testBot, Rev: b.bot().ConfigRev, Config: []byte(`{"caches":{"roles":{"mode":"off"}}}`)})
+	for _, state := range []string{"live", "restored"} {
+		past, ok := b.state.Past(b.bot(), b.bot().LastPos-1)
+		if !ok {
+			t.Fatalf("the %s state has no checkpoint", state)
+		}
+		if _, areKept := past.Cache().Count(cache.Roles); areKept {
+			t.Errorf("the past of the %s state has roles", state)
+		}
+		b.throughSnapshot()
+	}
+}
+
 func TestWhichCopyRuns(t *testing.T) {
 	type then = []Command
 	restart := &RestartConsumer{ConsumerRef: theWorker, Version: 1}

@@ -26,7 +26,7 @@ var notRestored = []skippedField{
 	{"fsm.Entry.sum", "fsm.journal.fired", "is read only of pending and queued entries"},
 	{"fsm.Ranking.version", "", "is that of any member, since a deleted prefix covers all members or none"},
 	{"fsm.Bot.cache", "fsm.State.removed", "is never read: a removed bot has only counters"},
-	{"cache.table.policy", "fsm.checkpoint.frozen", "is never followed: Past.Cache writes under the present policies"},
+	{"cache.table.policy", "fsm.checkpoint.frozen", "is never read: Past.Cache has the present policies"},
 	{"cache.table.sweep", "fsm.checkpoint.frozen", "is never followed: a checkpoint isn't swept"},
 	{"cache.table.evicted", "fsm.checkpoint.frozen", "is a statistic, which only the live cache reports"},
 }
