@@ -60,6 +60,7 @@ type ownerLoop struct {
 	flushes          []flush // the flushes whose events aren't committed yet
 	presence         presenceState
 	announcedLive    bool          // OnLive was called for the shard, and OnGone not yet
+	hasRepairTurn    bool          // see Manager.repairing
 	steppedAt        protocol.Time // the time of the owner's last step
 	backlogCheckedAt protocol.Time // when a full backlog was last checked
 	loggedProposal   uint64        // id of the last Lost or Succeed proposal that was logged

@@ -39,13 +39,16 @@ func (ol *ownerLoop) promoteSuccessor() {
 
 // takeRepairTurn implements protocol.Owner.TakeRepairTurn. A shard that is refused asks again at its next Tick.
 func (ol *ownerLoop) takeRepairTurn() bool {
-	return ol.m.repairing.CompareAndSwap(nil, ol) || ol.m.repairing.Load() == ol
+	holder, _ := ol.m.repairing.LoadOrStore(ol.ref.Bot, ol)
+	ol.hasRepairTurn = holder == ol
+	return ol.hasRepairTurn
 }
 
 // releaseRepairTurn leaves the turn to another shard, if this one has it and no longer needs it.
 func (ol *ownerLoop) releaseRepairTurn() {
-	if ol.m.repairing.Load() == ol && !ol.owner.NeedsRepairTurn() {
-		ol.m.repairing.Store(nil)
+	if ol.hasRepairTurn && !ol.owner.NeedsRepairTurn() {
+		ol.hasRepairTurn = false
+		ol.m.repairing.Delete(ol.ref.Bot)
 	}
 }
 

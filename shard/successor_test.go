@@ -91,6 +91,17 @@ func TestShardsOfANodeAreRenewedInTurn(t *testing.T) {
 	})
 }
 
+func TestBotsDontWaitForEachOthersRepairs(t *testing.T) {
+	m, _ := newTestManager(t, &BotOptions{Name: "default"})
+	takesTurn := func(bot string) bool {
+		return newOwnerLoop(m, &BotOptions{Name: bot}, fsm.ShardRef{Bot: bot, Shard: testShard}).takeRepairTurn()
+	}
+	got := []bool{takesTurn("one"), takesTurn("one"), takesTurn("other")}
+	if want := []bool{true, false, true}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
 // TestBotGrows: the same while the bot gets two shards, and then four.
 func TestBotGrows(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
