@@ -4,20 +4,16 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/goccy/go-yaml"
 	"github.com/goccy/go-yaml/ast"
 	"github.com/spf13/pflag"
 
-	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/input/suggest"
 	"github.com/botnode/botnode/internal/input/textfile"
 	"github.com/botnode/botnode/internal/input/userinput"
-	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // file is a configuration file: this node's keys, and the bots.
@@ -26,8 +22,8 @@ type file struct {
 	keys map[string]entry
 	bots map[string]map[string]entry
 	app  entry // the author's own settings for all bots; app.node is nil without any
-	// revision is that of the configuration from which `config show` wrote the file, or "".
-	revision string
+	// revisions has, by bot, the revision from which `config show` wrote its section, if the file says that.
+	revisions map[string]string
 }
 
 // entry is a value of the file with its line.
@@ -38,9 +34,6 @@ type entry struct {
 
 // maxFile bounds a configuration file, in bytes.
 const maxFile = 1 << 20
-
-// revisionLine matches the comment with which `config show` begins.
-var revisionLine = regexp.MustCompile(`(?m)^# revision (\d+)\s*$`)
 
 // readFile reads a configuration file and refuses keys that it doesn't know.
 func readFile(path string) (*file, error) {
@@ -53,9 +46,6 @@ func readFile(path string) (*file, error) {
 
 func parseFile(path string, b []byte) (*file, error) {
 	f := &file{path: path, bots: map[string]map[string]entry{}}
-	if line := revisionLine.FindSubmatch(b); line != nil {
-		f.revision = string(line[1])
-	}
 	root, err := userinput.Parse(b)
 	if err != nil {
 		return nil, f.errorAt("", err)
@@ -85,24 +75,13 @@ func parseFile(path string, b []byte) (*file, error) {
 	if err != nil {
 		return nil, err
 	}
+	f.revisions = revisionsOf(b, names)
 	for name, section := range names {
 		if f.bots[name], err = f.mapping(section.node, botKeys(), "bots: "+name+": "); err != nil {
 			return nil, err
 		}
 	}
 	return f, nil
-}
-
-// checkRevision refuses a file that was written from another revision, since its values would undo the changes since.
-func (f *file) checkRevision(now api.BotConfig) error {
-	if f.revision == "" || f.revision == strconv.FormatUint(now.Revision, 10) {
-		return nil
-	}
-	return errs.WithHint(
-		fmt.Errorf("%w: %s was written from revision %s, but the configuration of bot %s is at revision %d, "+
-			"so the file could undo a change", errs.ErrConflict, f.path, f.revision, now.Bot, now.Revision),
-		fmt.Sprintf("edit a new file from `botnode config show --out FILE`; or, if you want all of these changes, "+
-			"write `# revision %d` in place of `# revision %s`", now.Revision, f.revision))
 }
 
 // mapping returns the entries of a mapping. known lists the keys that it may
