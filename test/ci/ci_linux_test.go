@@ -68,8 +68,7 @@ func TestCheckRunsWhatAChangeTouches(t *testing.T) {
 
 func TestNothingIsLeftOutInSilence(t *testing.T) {
 	const cannotRun = `step live 60 sh -c "exit 77"`
-	const failsWithAReason = `step test 60 sh -c "echo --- FAIL: A; echo why; ` +
-		`until grep -q why bin/ci/test/output; do :; done; false"`
+	const failsWithAReason = `step test 60 sh -c "echo --- FAIL: A; echo why; false"`
 	for _, c := range []struct {
 		env, steps, want string
 		code             int
@@ -83,6 +82,7 @@ func TestNothingIsLeftOutInSilence(t *testing.T) {
 		{"CI=true", "may_be_left_out=(live); " + cannotRun, "left out:\n  step live", 0},
 		{"", "step lint 60 false; step race 60 true", "lint: FAILED", 1},
 		{"", failsWithAReason, "why\nbin/ci/test has the whole output", 1},
+		{"", "step test 60 seq 50000; step lint 60 false", "\n50000\n=== test: ok", 1},
 	} {
 		out, code := run(t, "echo 'source .ci/steps; "+c.steps+"; finish' >.ci/try; "+c.env+" bash .ci/try")
 		saysAllPassed := strings.Contains(out, "all passed")

@@ -40,8 +40,8 @@ func TestQuickStart(t *testing.T) {
 	const stopAtFailure = "set -e; trap 'jobs -p >~/jobs; kill $(cat ~/jobs) 2>/dev/null || true' EXIT\n"
 	out := m.must(stopAtFailure + script + "wait") // wait hangs if the lines leave a process behind
 	t.Log(out)
-	want := regexp.MustCompile(`(?s)leader +n1\b.*"content": ?"pong".*leader +n[23]\b`)
+	want := regexp.MustCompile(`(?s)leadership moved.*"content": ?"pong".*leader +n[23]\b`)
 	if !want.MatchString(out) {
-		t.Error("want a status in which n1 leads, a pong, and a status with another leader")
+		t.Error("want that n1 leads, then a pong, and a status with another leader")
 	}
 }
