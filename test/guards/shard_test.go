@@ -262,7 +262,7 @@ func shardGuards() []guard {
 			file: "fsm/repair.go",
 			cut:  "case sh.C != c.C:",
 			with: "case sh.C < 0:",
-			test: "TestGuards/repair",
+			test: "TestGuards/repair/after_later_events",
 		},
 		{
 			name: "silence/others", protects: "A bot that sleeps at night isn't taken for one that Discord has stopped telling of something.",
