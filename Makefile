@@ -1,5 +1,5 @@
 # The repository's chores. Each is one command that can be typed as well.
-.PHONY: build demo check test test-long build-race test-race test-race-all lint
+.PHONY: build demo check test test-overlapping test-short test-long build-race test-race test-race-all lint
 .PHONY: test-clients test-workers test-browser test-packages bench load soak release image clean
 
 build:
@@ -10,7 +10,15 @@ demo: build
 
 # Compilers and tests that collect garbage less often take a tenth less of the processors'
 # time. The nodes that are run as processes collect theirs as they do in production.
-check test test-long test-race test-race-all build-race lint: export GOGC ?= 400
+check test test-overlapping test-short test-long test-race test-race-all build-race lint: export GOGC ?= 400
+
+# The short tests take less time than their compilation, which is two fifths cheaper without inlining and data for
+# debuggers. The standard library keeps its flags, and so do the packages whose tests count allocations. GOFLAGS also
+# reaches the builds that tests start.
+MODULE = github.com/botnode/botnode
+INLINED = $(MODULE)/cache/... $(MODULE)/discord/gateway $(MODULE)/internal/events/...
+QUICK_BUILD = '-gcflags=all=-l -dwarf=false' $(INLINED:%=-gcflags=%=-dwarf=false) -gcflags=std=
+check test test-overlapping test-short: export GOFLAGS := $(QUICK_BUILD) $(shell go env GOFLAGS)
 
 # What a change needs: `make check`, or `make check BASE=COMMIT` for all that differs from a commit.
 check:
@@ -20,18 +28,35 @@ check:
 TEST = tools/tool gotestsum --format pkgname --format-hide-empty-pkg -- -vet=off -count=1
 
 # The slowest packages start first, so that none of them runs alone at the end.
-PACKAGES = ./test/scenario ./test/integration ./test/manual ./test/chaos ./test/model ./node ./...
+PACKAGES = ./test/scenario ./test/integration ./test/manual ./test/chaos ./test/model ./test/scenario/author \
+	./worker/... ./node ./shard/... ./proxy ./cli/... ./fsm . ./internal/testkit/layout ./test/... ./...
 
 # The tests of botnodesql use the system's SQLite where it is: the driver's own copy takes
 # minutes to compile.
 SQLITE = $(if $(wildcard /usr/include/sqlite3.h),-tags libsqlite3)
 
 # Packages run side by side, each on one thread: handing goroutines from thread to thread would take a quarter of the
-# time. The long form runs goroutines truly in parallel.
+# time. The long form runs goroutines truly in parallel. The first command builds gotestsum, on all cores.
+SHORT = tools/tool gotestsum --version >/dev/null && \
+	GOMAXPROCS=1 $(TEST) $(SQLITE) -short -timeout 20m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) -parallel 4
+
+# The packages in test/overlapping.txt, and those of them that it lists whole.
+OVERLAPPING = $(shell awk '/^\./ && !seen[$$1]++ { print $$1 }' test/overlapping.txt)
+WHOLE = $(shell awk '/^\./ && NF == 1' test/overlapping.txt)
+
 test:
-	GOMAXPROCS=1 $(TEST) $(SQLITE) -short -timeout 20m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) -parallel 4 $(PACKAGES)
+	@$(SHORT) -exec "bash '$(CURDIR)/tools/short-tests' first" \
+		$(filter-out $(WHOLE:.%=$(MODULE)%),$(shell go list -e -find $(PACKAGES)))
+	@echo "Not run here, since cheaper tests have their subjects (test/overlapping.txt): make test-overlapping"
 	@echo "What says 'long form' and names no command is run by: make test-long"
 	@echo "Not run here, since they need Node.js or Chromium: make test-clients test-workers test-browser"
+
+test-overlapping:
+	$(SHORT) -exec "bash '$(CURDIR)/tools/short-tests' overlapping" $(OVERLAPPING)
+
+# Both of those at once, for some packages: make test-short PACKAGES=./fsm
+test-short:
+	$(SHORT) $(PACKAGES)
 
 # The same tests in their long forms: more seeds, longer loads, older versions. WITHOUT=test/setup leaves that package
 # out. With -e a broken package stays in the list, and so fails the run.

@@ -91,3 +91,31 @@ func TestNothingIsLeftOutInSilence(t *testing.T) {
 		}
 	}
 }
+
+// TestEachShortTestIsInOnePart gives tools/short-tests echo in place of a test binary.
+func TestEachShortTestIsInOnePart(t *testing.T) {
+	script, err := filepath.Abs("../../tools/short-tests")
+	if err != nil {
+		t.Fatal(err)
+	}
+	const list = `# ./docs TestComment
+. TestRoot
+./fsm TestA TestB/sub
+./fsm TestC
+./test/scenario except TestD
+./worker`
+	for pkg, want := range map[string]string{
+		".":             "first -test.skip=^TestRoot$\noverlapping -test.run=^TestRoot$\n",
+		"test/scenario": "first -test.run=^TestD$\noverlapping -test.skip=^TestD$\n",
+		"docs":          "first\noverlapping\n",
+		"worker":        "first\noverlapping\n",
+		"fsm": "first -test.skip=^TestA$|^TestB$/^sub$|^TestC$\n" +
+			"overlapping -test.run=^TestA$|^TestB$/^sub$|^TestC$\n",
+	} {
+		out, code := run(t, "mkdir tools; cp '"+script+"' tools; echo '"+list+"' >test/overlapping.txt; cd "+pkg+
+			`; for part in first overlapping; do "$OLDPWD/tools/short-tests" $part echo $part; done`)
+		if out != want || code != 0 {
+			t.Errorf("%s: exit code %d and %q, want %q", pkg, code, out, want)
+		}
+	}
+}
