@@ -73,6 +73,9 @@ func (c botConfig) set(row setting.Row, text string) error {
 		return nil
 	}
 	value, err := row.Type.Parse(text)
+	if err != nil && text == valueDefault { // the type Custom takes any text, and leaves this word to the setter
+		value, err = row.Type.Parse(row.Default)
+	}
 	if err != nil {
 		return err
 	}

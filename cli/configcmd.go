@@ -254,7 +254,7 @@ func (a configCommands) checkFile(path string) error {
 		return fmt.Errorf("%s: %w", path, err)
 	}
 	a.missingFiles(f, fs)
-	a.printf("%s is valid: %s, %s\n", path, plural.Of(len(f.keys), "key"), plural.Of(len(f.bots), "bot"))
+	a.printf("%s is valid: %s, %s\n", path, plural.Of(len(f.keys), "node key"), plural.Of(len(f.bots), "bot"))
 	return nil
 }
 

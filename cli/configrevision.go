@@ -10,8 +10,9 @@ import (
 	"github.com/botnode/botnode/internal/operator/errs"
 )
 
-// revisionLine matches the comment with which `config show` begins.
-var revisionLine = regexp.MustCompile(`^\s*# revision (\d+)\b`)
+// revisionLine matches the comment with which `config show` begins, also after a person has edited it. A comment that
+// wasn't recognized would turn the check off in silence.
+var revisionLine = regexp.MustCompile(`(?i)^\s*#\s*revision:?\s*(\d+)\b`)
 
 // revisionsOf returns the revisions in a file's comments, by bot. Each bot counts its own revisions, so a comment
 // belongs to the next bot's section.

@@ -13,6 +13,7 @@ func TestRevisionBelongsToTheNextBot(t *testing.T) {
 	}{
 		"as shown":            {"# revision 7\nbots:\n" + a, map[string]string{"a": "7"}},
 		"with a remark":       {"# revision 7 (production)\r\nbots:\n" + a, map[string]string{"a": "7"}},
+		"typed again":         {"#Revision: 7\nbots:\n" + a, map[string]string{"a": "7"}},
 		"two files merged":    {"# revision 7\nbots:\n" + a + "  # revision 3\n" + b, map[string]string{"a": "7", "b": "3"}},
 		"a bot added by hand": {"# revision 7\nbots:\n" + a + b, map[string]string{"a": "7"}},
 		"none":                {"# the revision 7 was bad\nbots:\n" + a, nil},

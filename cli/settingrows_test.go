@@ -113,7 +113,7 @@ func TestEverySettingWorksFromItsRow(t *testing.T) {
 		c.run("joe", "snapshot save "+backup, 0)
 		for _, bringBack := range []string{"config apply " + c.File("all.yaml", want), "snapshot restore --yes " + backup} {
 			for _, s := range samples(t) {
-				if s.Field == "" || s.Field == setting.WorkerField {
+				if len(s.Type.Limits) > 0 {
 					c.run("joe", "config set "+s.Key+"=default", 0)
 				}
 			}

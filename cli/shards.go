@@ -41,6 +41,7 @@ func (a shardCommands) renew() *cobra.Command {
 			"Its guilds then repair the cache. " +
 			"For a worker's list of members, run `botnode restart` afterwards.\n\n" +
 			"The two sessions overlap for a few seconds, so that no event is lost or handled twice. " +
+			"A node renews one shard of a bot at a time, and the others wait with their present sessions. " +
 			"This uses one of Discord's daily session starts. A shard that isn't connected starts its new session " +
 			"immediately; events sent in the meantime are lost, and a gap is recorded.",
 	}
