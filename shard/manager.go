@@ -53,8 +53,8 @@ type Manager struct {
 	started atomic.Bool              // Start was called; changes replayed before that needn't be queued
 	// stalledAt is protocol.Leader.StalledAt.
 	stalledAt atomic.Int64
-	// repairing has, by the bot's name, the *ownerLoop whose turn it is to repair its shard's cache. Each bot has a turn
-	// of its own, because a successor may wait for hours for its bot's next session start.
+	// repairing has, by the bot's name, the *ownerLoop whose turn it is to repair its shard's cache. Each bot has a
+	// turn of its own, because a successor may wait for hours for its bot's next session start.
 	repairing sync.Map
 
 	mu      sync.RWMutex // guards what follows

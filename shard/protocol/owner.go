@@ -112,8 +112,8 @@ type Owner struct {
 	// is set.
 	Cached func() *cache.Cache
 	// TakeRepairTurn reports whether this shard may begin a successor that repairs the cache. A repair has the shard's
-	// guilds in memory twice, so a bot's shards on one node take turns. The turn lasts while NeedsRepairTurn says so. It
-	// is called only if View.Repairs is set.
+	// guilds in memory twice, so a bot's shards on one node take turns. The turn lasts while NeedsRepairTurn says so.
+	// It is called only if View.Repairs is set.
 	TakeRepairTurn func() bool
 
 	view          View
