@@ -20,7 +20,9 @@ import (
 // cuts, with the number of repetitions that had ended before the cut began.
 func (n *node) eachCut(cuts int, setup, statement string, verify func(told int)) {
 	const script = "import os, sqlite3\n%s\nfor i in range(1, 10**9):\n %s\n print(i)"
-	p := n.python(n.start("release"), fmt.Sprintf(script, setup, statement))
+	r := n.start("release")
+	check(n.t, n.Commit(n.t.Context())) // the files that are there already become the earlier version
+	p := n.python(r, fmt.Sprintf(script, setup, statement))
 	var told atomic.Int64
 	go func() {
 		for p.lines.Scan() {

@@ -136,6 +136,11 @@ func TestARestlessRewriterIsTakenWhole(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			n := newCluster(t).node("joe", "x.db")
+			if name == "one descriptor" {
+				// A new file that is never closed looks like one that is appended to, and is taken as it is after
+				// times.open. Only its earlier version tells the node that it is to be JSON.
+				n.write(texts{"x.db": "[ 0 ]"})
+			}
 			n.eachCut(15, tt[0], tt[1], func(told int) {
 				got, text := 0, n.committed()["x.db"]
 				if _, _ = fmt.Sscan(text, new(string), &got); got < told || !strings.HasSuffix(text, "]") {
