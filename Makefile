@@ -44,9 +44,12 @@ SHORT = tools/tool gotestsum --version >/dev/null && \
 OVERLAPPING = $(shell awk '/^\./ && !seen[$$1]++ { print $$1 }' test/overlapping.txt)
 WHOLE = $(shell awk '/^\./ && NF == 1' test/overlapping.txt)
 
+# go test would also compile the packages that no test needs. A broken package stays in the list, and so fails the run.
+WITH_TESTS = {{if or .TestGoFiles .XTestGoFiles .Error}}{{.ImportPath}}{{end}}
+
 test:
 	@$(SHORT) -exec "bash '$(CURDIR)/tools/short-tests' first" \
-		$(filter-out $(WHOLE:.%=$(MODULE)%),$(shell go list -e -find $(PACKAGES)))
+		$(filter-out $(WHOLE:.%=$(MODULE)%),$(shell go list -e -find -f '$(WITH_TESTS)' $(PACKAGES)))
 	@echo "Not run here, since cheaper tests have their subjects (test/overlapping.txt): make test-overlapping"
 	@echo "What says 'long form' and names no command is run by: make test-long"
 	@echo "Not run here, since they need Node.js or Chromium: make test-clients test-workers test-browser"
