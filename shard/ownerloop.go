@@ -182,9 +182,9 @@ func (ol *ownerLoop) run() {
 	}
 }
 
-// drain handles the other queued inputs, so that status and timers are not recomputed for every event. It
-// ends at a mark, because the mail waits meanwhile: a thousand guilds take a second, and the answer to the last batch
-// would hold up the next one for that long.
+// drain handles the other queued inputs, so that status and timers are not recomputed for every event. It ends at a
+// mark, because ol.mail isn't read meanwhile. A thousand guilds take a second, and the next batch of events would wait
+// that long for the answer to the last one.
 func (ol *ownerLoop) drain() {
 	for range cap(ol.events) {
 		if !ol.canRead() {
