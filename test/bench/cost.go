@@ -52,17 +52,6 @@ func (c *cluster) send(ctx context.Context, t traffic, d time.Duration) error {
 	return errors.Join(c.sim.RunLoad(ctx, t.load(d)), ctx.Err())
 }
 
-// inBackground runs a load until the returned function is called.
-func (c *cluster) inBackground(ctx context.Context, load sim.Load) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var running sync.WaitGroup
-	running.Go(func() { _ = c.sim.RunLoad(ctx, load) }) // it is ended early
-	return func() {
-		cancel()
-		running.Wait()
-	}
-}
-
 // cost is what a cluster uses: since its start, or in a second.
 type cost struct {
 	cpu, worker float64   // seconds, of all its processes and of the worker among them

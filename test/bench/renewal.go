@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -32,15 +33,14 @@ func (r scaleRun) renew(ctx context.Context, load traffic, d time.Duration) erro
 		return err
 	}
 
-	stopLoad := r.inBackground(ctx, load.load(longestLoad))
-	stopPings := r.inBackground(ctx, sim.Load{Kind: "ping", Rate: 20, Seconds: longestLoad.Seconds()})
+	events := r.sim.StartLoad(load.load(longestLoad))
+	pings := r.sim.StartLoad(sim.Load{Kind: "ping", Rate: 20})
 	begun := time.Now()
 	cpuBefore := cpuOf(owner.PID())
 	_, err = r.command(ctx, "shard", "renew", "0")
 	took := time.Since(begun)
-	stopLoad()
-	stopPings()
-	if err != nil {
+	_ = events.Stop() // the simulator refuses a rate of 0, which here means idle
+	if err := errors.Join(err, pings.Stop()); err != nil {
 		return err
 	}
 	r.figures.add("a renewal takes", "", "%.1f s", took.Seconds())

@@ -109,8 +109,8 @@ func (r scaleRun) comeBack(ctx context.Context, node *proc, what string, losesDi
 
 // comeBackEmpty replaces a node by one with an empty disk, under load.
 func (r scaleRun) comeBackEmpty(ctx context.Context, node *proc, load traffic) error {
-	stopLoad := r.inBackground(ctx, load.load(longestLoad))
-	defer stopLoad()
+	running := r.sim.StartLoad(load.load(longestLoad))
+	defer func() { _ = running.Stop() }() // the simulator refuses a rate of 0, which here means idle
 	begun := time.Now()
 	if err := r.comeBack(ctx, node, "back from an empty disk, under load", true); err != nil {
 		return err
