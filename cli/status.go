@@ -102,10 +102,11 @@ func (a viewCommands) watch(ctx context.Context, client *api.Client, all bool) e
 func (a viewCommands) statusText(ctx context.Context, client *api.Client, st *api.Status) string {
 	cluster := clusterText(a.style, st)
 	problems := problemsText(a.style, st)
+	bots := a.botsText(ctx, client, st)
 	if !slices.ContainsFunc(st.Bots, hasWorker) {
-		return paragraphs(cluster, problems)
+		return paragraphs(cluster, bots, problems)
 	}
-	return a.workersText(ctx, client, st) + paragraphs(problems, cluster)
+	return paragraphs(bots, problems, cluster)
 }
 
 // paragraphs puts a blank line between those texts that aren't empty.

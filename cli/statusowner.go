@@ -15,7 +15,7 @@ import (
 )
 
 // The status begins with what the owner of a worker asks: is my bot up, where, with which release, since when, how much
-// does it take, and what has failed.
+// does it take, and what has failed. Of a bot in Go it says only what has failed, since the nodes are its processes.
 
 const (
 	// recentErrors is how far back the status looks for errors, and shownErrors is how many groups of them it lists.
@@ -25,26 +25,37 @@ const (
 
 func hasWorker(b api.Bot) bool { return b.Worker != nil }
 
-// workersText has a paragraph for each bot with a worker.
-func (a viewCommands) workersText(ctx context.Context, client *api.Client, st *api.Status) string {
-	var b strings.Builder
+// botsText has a paragraph for each bot that has a worker, or recent errors.
+func (a viewCommands) botsText(ctx context.Context, client *api.Client, st *api.Status) string {
+	if len(st.Bots) == 0 {
+		return ""
+	}
 	s := a.style
 	groups, err := client.Errors(ctx, "")
+	var texts []string
 	for _, bot := range st.Bots {
-		if !hasWorker(bot) {
+		recent := recentErrorsOf(bot.Name, groups)
+		var condition painted
+		var lines []painted
+		switch {
+		case hasWorker(bot):
+			condition = workerCondition(s, st, &bot)
+			lines = slices.Concat(workerFacts(s, bot.Worker), processFacts(bot.Worker), failureFacts(s, &bot))
+		case len(recent) > 0:
+			condition = "has had " + s.yellow("errors")
+		default:
 			continue
 		}
-		lines := slices.Concat(workerFacts(s, bot.Worker), processFacts(bot.Worker), failureFacts(s, &bot))
 		if err == nil { // the rest is still worth showing, and an older node has no list of errors
-			lines = append(lines, a.errorFacts(bot.Name, groups)...)
+			lines = append(lines, a.errorFacts(recent)...)
 		}
-		fmt.Fprintf(&b, "%s %s\n", s.bold(botTitle(&bot)), workerCondition(s, st, &bot))
+		text := fmt.Sprintf("%s %s\n", s.bold(botTitle(&bot)), condition)
 		for _, line := range lines {
-			fmt.Fprintf(&b, "  %s\n", line)
+			text += fmt.Sprintf("  %s\n", line)
 		}
-		b.WriteString("\n")
+		texts = append(texts, text)
 	}
-	return b.String()
+	return paragraphs(texts...)
 }
 
 func botTitle(b *api.Bot) string {
@@ -188,11 +199,14 @@ func failureFacts(s style, b *api.Bot) []painted {
 	return append(lines, visible(crash))
 }
 
-// errorFacts lists a bot's latest groups of errors.
-func (a viewCommands) errorFacts(bot string, groups []api.ErrorGroup) []painted {
-	groups = slices.DeleteFunc(slices.Clone(groups), func(g api.ErrorGroup) bool {
+func recentErrorsOf(bot string, groups []api.ErrorGroup) []api.ErrorGroup {
+	return slices.DeleteFunc(slices.Clone(groups), func(g api.ErrorGroup) bool {
 		return g.Latest.Bot != bot || time.Since(time.UnixMilli(g.Latest.AtMS)) > recentErrors
 	})
+}
+
+// errorFacts lists the latest of a bot's recent groups of errors.
+func (a viewCommands) errorFacts(groups []api.ErrorGroup) []painted {
 	if len(groups) == 0 {
 		return []painted{"errors in the last 24 hours: none"}
 	}

@@ -17,15 +17,19 @@ import (
 
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/testbot"
 	"github.com/botnode/botnode/internal/testkit/testcluster"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-// failingBot fails at each message. At "long" it ignores a refusal, which leaves no dead letter to tell of it.
+// failingBot fails at a user's messages and commands. At "long" it ignores a refusal, which leaves no dead letter.
 var failingBot = testbot.Bot{Name: "failing", New: func(*testbot.Process) *botnode.Bot {
 	b := botnode.New()
 	botnode.On(b, "chat", func(c *botnode.Context, e gateway.EventMessageCreate) error {
+		if e.Author.Bot {
+			return nil
+		}
 		if e.Content != "long" {
 			return errors.New("can't parse " + e.Content)
 		}
@@ -33,6 +37,7 @@ var failingBot = testbot.Bot{Name: "failing", New: func(*testbot.Process) *botno
 		_, _ = rest.CreateMessage(e.ChannelID, discord.MessageCreate{Content: strings.Repeat("x", 2001)})
 		return nil
 	})
+	botnode.Slash(b, "buy", "Panics", func(*botnode.Interaction, struct{}) error { panic("out of stock") })
 	return b
 }}
 
@@ -90,6 +95,22 @@ func TestErrorsSurviveTheirNode(t *testing.T) {
 		c.lacks(c.OK(other, "errors", "--json"), user)
 		c.lacks(c.OK(other, "why", "--user", user), "MESSAGE_CREATE")
 		c.SameDigests()
+	})
+}
+
+func TestStatusListsTheErrorsOfAGoBot(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := failingCluster(t)
+		c.Start("joe", "--bootstrap")
+		c.WaitServed()
+		c.lacks(c.OK("joe", "status"), "errors")
+		for range 2 {
+			if _, err := c.Sim.Interact(sim.Interact{Name: "buy"}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		c.statusMatches("joe", `\nbot \S+ has had errors\n  errors in the last 24 hours: 1 kind; .* errors ID. .*\n`+
+			`    \w+  2x  .* ago  .*panic: out of stock`)
 	})
 }
 
