@@ -71,6 +71,7 @@ func (c *ResolveDeadLetter) apply(s *State) Result {
 		e.Attempts = 0
 		e.Deaths = 0
 		e.Alone = false
+		e.GivenUp = false
 		e.Runner = sh.Owner
 		e.Why = sh.Why
 		e.Retries++ // so that a late Fail from before the retry has no effect

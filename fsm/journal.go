@@ -30,7 +30,8 @@ type Entry struct {
 	Attempts uint32   // failed attempts, plus moves to another runner
 	Retries  uint32   // how often an operator put it back from the dead letters
 	Deaths   uint32   // moves to another runner while the entry was first in its lane
-	Alone    bool     // a Fail marked it as running alone: if its runner dies now, it is a dead letter
+	Alone    bool     // a Fail marked it as running alone: if its runner dies now, it is given up
+	GivenUp  bool     // its runner has died while it ran alone: the next one fails it, and calls no handler
 	Why      Why      // why its runner came to the shard
 
 	sum Digest // digest of the fields above; set once the entry is pending
@@ -44,12 +45,22 @@ func (e *Entry) Stream() string { return e.SID + "/" + e.Guild.String() }
 // attempts are counted anew.
 func (e *Entry) MayHaveRun() bool { return e.Attempts > 0 || e.Retries > 0 }
 
-// flags returns Alone and Join as one byte. Before rules 7 it is 0 or 1.
+// The bits of an entry's flags. The two between them hold its Join.
+const (
+	flagAlone   = 1 << 0
+	flagGivenUp = 1 << 3
+)
+
+// flags returns Alone, Join and GivenUp as one byte. Before rules 7 it is 0 or 1.
 func (e *Entry) flags() byte {
+	flags := byte(e.Join) << 1
 	if e.Alone {
-		return byte(e.Join)<<1 | 1
+		flags |= flagAlone
 	}
-	return byte(e.Join) << 1
+	if e.GivenUp {
+		flags |= flagGivenUp
+	}
+	return flags
 }
 
 // clone returns a copy whose payload keeps no batch in memory.
@@ -238,7 +249,8 @@ func (b *Bot) reassign(s *State, sh *Shard, blamed map[uint64]bool, pick func(*E
 }
 
 // adopt gives the shard's new owner the entries for whose runner taken returns true. An entry that was running alone,
-// because it was suspected of crashing its runners, has now lost yet another runner. It becomes a dead letter instead.
+// because it was suspected of crashing its runners, has now lost yet another runner, and is given up. The new owner
+// records that as a failure, so that the user is told. If that runner is lost too, the entry is a dead letter at once.
 func (b *Bot) adopt(s *State, sh *Shard, to NodeRef, taken func(runner NodeRef) bool) {
 	// Only the first entry of each lane is blamed for the runner's death. Find those entries before any of them becomes
 	// a dead letter. Otherwise the entry that waited behind such a letter would be first, and be blamed.
@@ -251,7 +263,16 @@ func (b *Bot) adopt(s *State, sh *Shard, to NodeRef, taken func(runner NodeRef) 
 		return true
 	})
 	for _, e := range killers {
-		b.journal.moveToDeadLetters(s, sh, e, e, reasonRunnerDied)
+		if e.GivenUp || !s.hasRules(rulesGivenUp) {
+			b.journal.moveToDeadLetters(s, sh, e, e, reasonRunnerDied)
+		}
 	}
 	b.reassign(s, sh, heads, func(e *Entry) (NodeRef, bool) { return to, taken(e.Runner) })
+	for _, e := range killers {
+		if moved, isLeft := sh.pending.Get(e.Pos); isLeft {
+			next := *moved
+			next.GivenUp = true
+			b.journal.replace(s, sh, moved, &next)
+		}
+	}
 }

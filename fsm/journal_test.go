@@ -219,3 +219,28 @@ func TestEntriesKeepNoBatch(t *testing.T) {
 		}
 	}
 }
+
+// An entry whose runner dies while it runs alone stays for one more runner, which tells its user.
+func TestEntryThatRanAloneIsGivenUp(t *testing.T) {
+	zoe := NodeRef{"zoe", 1}
+	b := setup(t)
+	b.must(&Rules{N: rulesGivenUp}, &Up{Node: zoe}, events(1, 1, message(2, 40), message(3, 44)))
+	b.must(&Fail{Bot: testBot, Shard: shard0, Pos: 1, Runner: joe, Alone: true})
+	b.must(&Down{Node: joe}, &Grant{Bot: testBot, Shard: shard0, Epoch: 1, To: mike, Adopt: true})
+	restored := newBench(t)
+	if err := restored.Restore(bytes.NewReader(b.snapshot())); err != nil {
+		t.Fatal(err)
+	}
+	left := restored.pending()
+	if len(left) != 2 || left[0].Runner != mike || !left[0].GivenUp || left[1].GivenUp {
+		t.Fatalf("after its runner's death: %+v", left)
+	}
+	b.must(&Down{Node: mike}, &Grant{Bot: testBot, Shard: shard0, Epoch: 2, To: zoe, Adopt: true})
+	if len(b.pending()) != 1 || b.bot().DeadCount() != 1 {
+		t.Fatalf("after the next death: %d pending, %d dead letters", len(b.pending()), b.bot().DeadCount())
+	}
+	b.must(&ResolveDeadLetter{Bot: testBot, Pos: 1, Retry: true})
+	if retried := b.pending()[0]; retried.Pos != 1 || retried.GivenUp {
+		t.Errorf("after a retry: %+v", retried)
+	}
+}

@@ -9,9 +9,12 @@ const (
 	reasonNodeEnded     = "its node has ended"
 )
 
+// GivenUpReason tells users why an entry is GivenUp.
+const GivenUpReason = "nodes repeatedly crashed or hung while handling this event, even when it ran alone"
+
 // shownReasons rewords the stored reasons for users.
 var shownReasons = strings.NewReplacer(
-	reasonRunnerDied, "nodes repeatedly crashed or hung while handling this event, even when it ran alone",
+	reasonRunnerDied, GivenUpReason,
 	reasonWorkerCrashed, "the worker crashed three times while handling this event",
 	reasonNodeEnded, "the node that ran the worker went down",
 )

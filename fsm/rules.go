@@ -236,6 +236,8 @@ const (
 	rulesLackOfDiscord = 11 // the bots avoid a node that alone lacks Discord
 	rulesRefusedResume = 11 // a planned move is undone if Discord refuses the new owner's RESUME
 
+	rulesGivenUp = 12 // an entry whose runner dies while it runs alone is failed by its next runner
+
 	rulesImplied     = 12 // the cache makes the changes that an event implies, and for which Discord sends no event
 	rulesWholeBefore = 12 // an entry's old object has its guild's id, and the old emojis and stickers are kept too
 	rulesRepair      = 12 // a successor's guilds repair the cache, and the numbers of members are renewed

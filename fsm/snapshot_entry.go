@@ -101,8 +101,9 @@ func decodeEntry(r *reader) *Entry {
 	e.Attempts = r.uint32()
 	e.Deaths = r.uint32()
 	flags := r.byte()
-	e.Alone = flags&1 != 0
-	e.Join = Join(flags >> 1)
+	e.Alone = flags&flagAlone != 0
+	e.GivenUp = flags&flagGivenUp != 0
+	e.Join = Join((flags &^ flagGivenUp) >> 1)
 	if e.Join > JoinNew {
 		r.fail("a saved event has unknown flags")
 	}

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"runtime/pprof"
@@ -136,6 +137,9 @@ func (x *execution) label() string {
 
 // callLabelled is callHandler, with RunLabel on the goroutine if the node captures crashes.
 func (x *execution) callLabelled(ctx context.Context, d Delivery) (out Outcome, panicked bool) {
+	if x.run.Entry.GivenUp {
+		d.Crashes = x
+	}
 	if !x.d.m.o.CapturesCrashes {
 		return x.callHandler(ctx, d)
 	}
@@ -150,6 +154,10 @@ func (x *execution) callLabelled(ctx context.Context, d Delivery) (out Outcome, 
 
 // BeforeRerun implements CrashGate.
 func (x *execution) BeforeRerun(limit time.Duration) error {
+	name := cmp.Or(x.d.m.command(x.run.Entry, x.run.Handler), x.run.Handler)
+	if x.run.Entry.GivenUp {
+		return fmt.Errorf("%w: %s is given up: %s", ErrFinal, name, fsm.GivenUpReason)
+	}
 	if inv := x.current.Load(); inv != nil { // the wait doesn't count toward the handler's timeout
 		inv.waits.ctx.pause()
 		defer inv.waits.ctx.resume()
@@ -160,7 +168,7 @@ func (x *execution) BeforeRerun(limit time.Duration) error {
 		awaited := x.d.m.awaitedRestarts()
 		node, handlerCrashes := x.d.m.crashes.findRun(label)
 		if node != "" {
-			return fmt.Errorf("%w: a goroutine of the handler has crashed node %q", ErrFinal, node)
+			return fmt.Errorf("%w: %s has crashed node %q", ErrFinal, name, node)
 		}
 		if !x.waitsForRestarts(awaited, handlerCrashes) || time.Since(begun) >= limit {
 			return nil
