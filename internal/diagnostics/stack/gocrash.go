@@ -9,12 +9,12 @@ import (
 
 // The runtime indents the further lines of a panic's value, so a user's text in that value matches none of these.
 var (
-	goCause     = regexp.MustCompile(`(?m)^(?:panic|fatal error|SIG[A-Z]+): .*`)
+	goCause     = regexp.MustCompile(`(?m)^(?:panic|fatal error|log\.Fatal|SIG[A-Z]+): .*`)
 	goGoroutine = regexp.MustCompile(`(?m)^goroutine \d+ .*:$`)
 	goCall      = regexp.MustCompile(`(?m)^(?:created by (\S+).*|(\S+)\(.*\))\n\t(.+?):(\d+)(?: .*)?$`)
 )
 
-// GoCrash is what Go's runtime has printed as it ended a process.
+// GoCrash is what Go's runtime has printed as it ended a process. Package crash records a log.Fatal in the same form.
 type GoCrash struct {
 	// Cause is the first line of the panic, the fatal error or the signal. It is "" for a fatal error in the output of
 	// debug.SetCrashOutput, which begins after that line.

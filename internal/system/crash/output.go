@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"log"
 	"os"
 	"path/filepath"
 	"runtime/debug"
@@ -22,8 +23,9 @@ const (
 // maxOutput is how much of a file is read. The runtime prints the goroutine that has crashed before all others.
 const maxOutput = 1 << 20
 
-// Capture sends a copy of this process's crash output to FileName in dir, until Release. The text that the file had is
-// kept for Unreported, in place of any older one. The caller must hold the directory's lock.
+// Capture sends a copy of this process's crash output to FileName in dir, until Release. A call of log.Fatal counts as
+// a crash. The text that the file had is kept for Unreported, in place of any older one. The caller must hold the
+// directory's lock.
 func Capture(dir string) error {
 	path := filepath.Join(dir, FileName)
 	if info, err := os.Stat(path); err == nil && info.Size() > 0 {
@@ -35,11 +37,17 @@ func Capture(dir string) error {
 	if err != nil {
 		return err
 	}
+	log.SetOutput(&fatalRecorder{next: log.Writer(), path: path})
 	return errors.Join(debug.SetCrashOutput(f, debug.CrashOptions{}), f.Close())
 }
 
 // Release ends Capture.
-func Release() error { return debug.SetCrashOutput(nil, debug.CrashOptions{}) }
+func Release() error {
+	if recorder, isInUse := log.Writer().(*fatalRecorder); isInUse {
+		log.SetOutput(recorder.next)
+	}
+	return debug.SetCrashOutput(nil, debug.CrashOptions{})
+}
 
 // PrintLabels has the crash output show each goroutine's profiler labels, unless the user's GODEBUG turns that off.
 func PrintLabels() error {
