@@ -142,7 +142,9 @@ func (a *starter) start(ctx context.Context, c *startConfig) error {
 	r := &running{log: a.logger(c), fatal: make(chan error, 1), host: a.o.Host, drain: c.node.HandlerDrainTimeout}
 	c.logNotes(r.log)
 	var heap int64
+	var isLocked bool
 	if r.host == nil {
+		isLocked = crash.LockProgram() == nil // most containers don't allow it
 		heap = backup.LimitHeap()
 		tuning, stopTuning := context.WithCancel(ctx)
 		defer stopTuning()
@@ -153,7 +155,8 @@ func (a *starter) start(ctx context.Context, c *startConfig) error {
 	}
 	r.log.Info("serving", zap.String("http", r.process.AdminAddr()), zap.String("cluster", c.node.ClusterAddr),
 		zap.String("proxy", r.process.ProxyAddr()), zap.String("data_dir", c.node.DataDir),
-		zap.String("version", c.node.Version), zap.Int64("heap_limit_mib", heap>>20))
+		zap.String("version", c.node.Version), zap.Int64("heap_limit_mib", heap>>20),
+		zap.Bool("program_locked", isLocked))
 	return r.wait(ctx, signals, c)
 }
 

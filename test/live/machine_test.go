@@ -25,6 +25,9 @@ func TestWorker(t *testing.T) { boot(t, "worker") }
 // TestSetup runs `botnode setup` against the machine's own sshd, and then the commands of every day.
 func TestSetup(t *testing.T) { boot(t, "setup") }
 
+// TestMemory has a handler in Go take twice the machine's memory.
+func TestMemory(t *testing.T) { boot(t, "memory") }
+
 // TestDocker runs the containers of deploy/docker and one of the image alone.
 func TestDocker(t *testing.T) { boot(t, "docker") }
 
@@ -87,8 +90,14 @@ func follow(t *testing.T, lines *bufio.Scanner) {
 func emulate(ctx context.Context, dir, script string) *exec.Cmd {
 	file := func(name string) string { return filepath.Join(*folder, name) }
 	disk := ",format=raw,if=virtio,snapshot=on,cache=unsafe"
+	memory := "2G"
+	if script == "memory" { // a small rented server, with the limits of its disk
+		memory = "1G"
+		disk += ",throttling.iops-total=3000,throttling.bps-total=125000000"
+	}
 	cmd := exec.CommandContext(ctx, "qemu-system-x86_64",
-		"-accel", "tcg", "-icount", "shift=0", "-cpu", "Nehalem", "-m", "2G", "-nic", "none", "-display", "none", "-monitor", "none",
+		"-accel", "tcg", "-icount", "shift=0", "-cpu", "Nehalem", "-m", memory,
+		"-nic", "none", "-display", "none", "-monitor", "none",
 		"-serial", "file:"+filepath.Join(dir, "console"), "-serial", "stdio", "-kernel", file("vmlinuz"), "-initrd", file("initrd.img"),
 		"-append", "root=/dev/vda rw console=ttyS0 quiet mitigations=off systemd.wants=live@"+script+".service",
 		"-drive", "file="+file("debian.img")+disk, "-drive", "file="+file("live.img")+disk)
