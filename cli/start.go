@@ -340,7 +340,7 @@ func (r *running) shutdown(signals <-chan os.Signal, stop func(context.Context) 
 // stateFiles are what a node keeps in its data directory.
 var stateFiles = []string{
 	"wal", "raft.db", "snapshots", "extent", "vote.json", "restoring.json", "recovery.json", "node.json", "founding",
-	trust.FileName, datakey.FileName, redirectFile, crash.FileName, crash.UnreportedFileName,
+	trust.FileName, datakey.FileName, redirectFile, crash.FileName, crash.UnreportedFileName, crash.RecentFileName,
 	report.AnsweredFile, report.SeriesFile, why.StoriesDir, logs.Dir, forget.PurgedFile, survey.ProvenFile,
 }
 

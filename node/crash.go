@@ -3,16 +3,19 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/diagnostics/redact"
 	"github.com/botnode/botnode/internal/diagnostics/stack"
 	"github.com/botnode/botnode/internal/system/crash"
+	"github.com/botnode/botnode/node/status"
 	"github.com/botnode/botnode/shard"
 )
 
@@ -20,6 +23,7 @@ import (
 type lastCrash struct {
 	output string // may have secrets; "" if there is nothing to report
 	at     time.Time
+	recent []time.Time // the times of this crash and of those shortly before it
 }
 
 // captureCrashes has a crash of this process written to the data directory, and reads that of the last process. A node
@@ -36,6 +40,10 @@ func (n *Node) captureCrashes() {
 	output, at, readErr := crash.Unreported(n.o.DataDir)
 	n.lastCrash = lastCrash{output: output, at: at}
 	n.warnOfCrashFile(errors.Join(err, readErr))
+	if output != "" {
+		n.lastCrash.recent, err = crash.NoteRecent(n.o.DataDir, n.o.Version, at)
+		n.warnOfCrashFile(err)
+	}
 }
 
 func (n *Node) warnOfCrashFile(err error) {
@@ -50,6 +58,27 @@ func (n *Node) announceCrashedRun() {
 	parsed, _ := stack.ParseGoCrash(n.lastCrash.output)
 	if run := parsed.Label(shard.RunLabel); run != "" {
 		n.manager.AnnounceCrashedRun(run, n.peers.Others())
+	}
+}
+
+// tellOfCrashLoop has the status show that this node keeps crashing, as long as enough of its crashes are recent.
+// Between its crashes, such a node looks healthy.
+func (n *Node) tellOfCrashLoop(ctx context.Context) {
+	recent := n.lastCrash.recent
+	if len(recent) < status.CrashLoop {
+		return
+	}
+	left := crash.RecentFor - time.Since(recent[len(recent)-status.CrashLoop])
+	if left <= 0 {
+		return
+	}
+	n.Tell("", api.Problem{
+		Code:    "node_crashing",
+		Message: fmt.Sprintf("node %s has crashed %d times in five minutes", n.o.ID, len(recent)),
+		Hint:    "`botnode errors` shows why; if the fault is in the bot's code, fix it, and deploy",
+	})
+	if pause.For(ctx, left) == nil {
+		n.Tell("", api.Problem{Code: "node_crashing"})
 	}
 }
 

@@ -212,7 +212,7 @@ func (n *Node) Start() error {
 		eraser.Follow, eraser.FollowAges,
 		n.backups.Run, n.warnIfNotHeld, n.encryptExisting,
 		n.stories.Write, n.stories.FollowBots, n.logs.Write,
-		n.errorList.Run, n.reportLastCrash, n.newAlerter().Run, n.newHeartbeat().Run,
+		n.errorList.Run, n.reportLastCrash, n.tellOfCrashLoop, n.newAlerter().Run, n.newHeartbeat().Run,
 		n.keys.Follow, n.keys.CloseRemoved,
 	} {
 		n.run(follow)

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// CrashLoop is the number of recent crashes from which a worker is reported.
+	// CrashLoop is the number of recent crashes from which a worker or a node is reported.
 	CrashLoop = 3
 	// waitingLimitMS is how long an event may wait to be given to an active copy.
 	waitingLimitMS = 30_000

@@ -4,8 +4,10 @@ package integration
 
 import (
 	"fmt"
+	"log"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -29,7 +31,7 @@ const (
 	usualError     = "Something went wrong. Error ID: "
 )
 
-// crashingBot has handlers that crash their process in a goroutine, and the command /work, which doesn't.
+// crashingBot has handlers that crash or end their process, and the command /work, which doesn't.
 var crashingBot = testbot.Bot{Name: "crashing", New: func(p *testbot.Process) *botnode.Bot {
 	b := botnode.New()
 	var settings struct{ Password string }
@@ -63,6 +65,23 @@ var crashingBot = testbot.Bot{Name: "crashing", New: func(p *testbot.Process) *b
 	})
 	add("fatal", func(*botnode.Interaction) error {
 		new(sync.Mutex).Unlock()
+		return nil
+	})
+	add("overflow", func(*botnode.Interaction) error {
+		debug.SetMaxStack(1 << 20)
+		var descend func(int) int
+		descend = func(depth int) int { return descend(depth+1) + 1 }
+		return fmt.Errorf("returned from depth %d", descend(0))
+	})
+	add("log-fatal", func(*botnode.Interaction) error {
+		log.Fatalf("can't log in with %s", settings.Password)
+		return nil
+	})
+	add("exit", func(i *botnode.Interaction) error {
+		if err := i.Defer(false); err != nil {
+			return err
+		}
+		p.Exit(1)
 		return nil
 	})
 	add("returned", func(i *botnode.Interaction) error {
@@ -206,10 +225,19 @@ func (c *cluster) listedCrashes(want int) (printed string) {
 	return printed
 }
 
+// awaitListedFailure waits until `botnode errors` shows a failure of a command.
+func (s *supervised) awaitListedFailure(command, cause string) {
+	s.T.Helper()
+	wait.For(s.T, "the errors name /"+command, func() error {
+		printed := s.OK("n0", "errors")
+		return wait.That(strings.Contains(printed, command+" "+cause), "%s", printed)
+	})
+}
+
 // The long forms of this test and the next two aren't parallel. A crashing process is silent while Go prints all its
 // stacks, and on a busy machine its event runs again meanwhile. With one stack, a busy machine must change nothing.
 func TestCommandThatCrashesItsProcess(t *testing.T) {
-	commands := []string{"at-once", "deferred", "returned", "fatal"}
+	commands := []string{"log-fatal", "at-once", "deferred", "returned", "fatal", "overflow"}
 	cases := []struct {
 		name  string
 		nodes int
@@ -221,7 +249,7 @@ func TestCommandThatCrashesItsProcess(t *testing.T) {
 	}
 	if testing.Short() {
 		t.Parallel()
-		commands = commands[:1]
+		commands = commands[:2]
 		cases = cases[:1]
 	}
 	for _, c := range cases {
@@ -239,11 +267,15 @@ func TestCommandThatCrashesItsProcess(t *testing.T) {
 				if got := s.answers(id); len(got) != 1 || !strings.HasPrefix(got[0], want) || s.deaths != i+1 {
 					t.Fatalf("/%s: %d deaths, and its user was told %q", command, s.deaths-i, got)
 				}
+				if want == usualError {
+					s.awaitListedFailure(command, "has crashed node")
+				}
 			}
 			s.innocentsAreDone()
 			printed := s.listedCrashes(len(commands))
 			t.Log("\n" + s.OK("n0", "errors") + printed)
-			s.Wants("errors", 0, 0, printed, "panic: refused: ", "crashhandler_test.go:")
+			s.Wants("errors", 0, 0, printed,
+				"panic: refused: ", "log.Fatal: can't log in with ", "crashhandler_test.go:")
 			if strings.Contains(printed, secretPassword) || strings.Contains(printed, s.Token) {
 				t.Error("a secret is shown")
 			}
@@ -302,6 +334,42 @@ func TestMessageThatCrashesItsProcess(t *testing.T) {
 	}
 }
 
+// os.Exit leaves no output, so the command is found by counting deaths.
+func TestCommandThatExits(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a long form")
+	}
+	s := newSupervised(t, 3)
+	s.work()
+	id := s.use("exit")
+	s.runUntil("its user is told", func() bool { return len(s.answers(id)) > 0 })
+	majorityIsBackAt := time.Now()
+	s.work()
+	if got := s.answers(id); len(got) != 1 || !strings.HasPrefix(got[0], usualError) || s.deaths != 4 {
+		t.Errorf("%d deaths, and its user was told %q", s.deaths, got)
+	}
+	s.awaitListedFailure("exit", "is given up")
+	s.dropExpired(majorityIsBackAt)
+	s.innocentsAreDone()
+}
+
+func TestStatusShowsThatANodeKeepsCrashing(t *testing.T) {
+	if testing.Short() {
+		t.Skip("a long form")
+	}
+	t.Parallel()
+	s := newSupervised(t, 1)
+	for crashes := range 3 {
+		if p := s.Problem("n0", "node_crashing"); p.Message != "" {
+			t.Fatalf("after %d crashes: %s", crashes, p.Message)
+		}
+		id := s.use("log-fatal")
+		s.runUntil("its user is told", func() bool { return len(s.answers(id)) > 0 })
+		s.WaitReady()
+	}
+	s.Wants("status", 0, 0, s.Problem("n0", "node_crashing").Message, "node n0 has crashed 3 times in five minutes")
+}
+
 func TestCommandsOutlastTheWaitForAKilledNode(t *testing.T) {
 	if testing.Short() {
 		t.Skip("a long form")
@@ -329,7 +397,7 @@ func TestLastOutputInTheCrashFileIsReported(t *testing.T) {
 	}
 	c.Wants("errors", 0, 0, c.OK("joe", "errors"), "A node crashed: can't open shop.db")
 	wait.For(t, "no file has the output", func() error {
-		files, _ := filepath.Glob(filepath.Join(joe.Dir, "crash*"))
+		files, _ := filepath.Glob(filepath.Join(joe.Dir, "crash*.txt"))
 		left, err := os.ReadFile(filepath.Join(joe.Dir, "crash.txt"))
 		return wait.That(len(files) == 1 && len(left) == 0 && err == nil, "%q, %q, %v", files, left, err)
 	})

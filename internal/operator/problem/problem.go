@@ -51,6 +51,7 @@ var Kinds = map[string]Kind{
 	"no_room":                 Fault,
 	"node_behind":             Fault,
 	"node_cannot_run_bot":     Fault,
+	"node_crashing":           Fault,
 	"node_down":               Fault,
 	"node_draining":           Advisory,
 	"node_lacks_discord":      Note,
