@@ -57,6 +57,8 @@ type Context struct {
 	reply     replyState
 	autoDefer bool // the handler has the option AutoDefer
 	failed    bool // this Context reports a failure, after the handler's last run
+	// acknowledged means that a check of the deadline has found that Discord has a first answer.
+	acknowledged bool
 	// knowsItIsFinal is the last result of IsFinal.
 	knowsItIsFinal atomic.Bool
 

@@ -55,17 +55,11 @@ func (c *Context) planDeferral(h *handler, gate func() error) {
 	if !c.getsDeferral(h, age) {
 		return
 	}
-	// Without AutoDefer the deferral is a private message. The answer isn't known yet, and a public deferral would show
-	// the channel who has run which command. A deferred update won't do either: a handler that then edits its private
-	// answer through REST would change the clicked message.
 	after := deferral.After
-	private := true
-	update := false
 	if h.autoDefer {
 		after = deferAfter
-		private = h.ephemeral
-		update = c.source() != 0
 	}
+	update, private := c.kindOfDeferral(h)
 	wait := max(c.timeToDeferral(after)-age, minRunBeforeDefer)
 	sent := c.rt.deferrals.Plan(uint64(c.interactionID()), wait, func() bool {
 		if gate != nil && superseded(gate()) {
@@ -81,6 +75,17 @@ func (c *Context) planDeferral(h *handler, gate func() error) {
 	if sent && h.autoDefer {
 		c.api.OnDeferred()
 	}
+}
+
+// kindOfDeferral says how botnode defers the event's interaction for a handler.
+func (c *Context) kindOfDeferral(h *handler) (update, private bool) {
+	if h.autoDefer {
+		return c.source() != 0, h.ephemeral
+	}
+	// Without AutoDefer the deferral is a private message. The answer isn't known yet, and a public deferral would show
+	// the channel who has run which command. A deferred update won't do either: a handler that then edits its private
+	// answer through REST would change the clicked message.
+	return false, true
 }
 
 // checkEarlierCrash returns a final error if an earlier attempt has crashed its process. Finding that out may take
@@ -131,10 +136,7 @@ func (c *Context) defersWithoutOption(age time.Duration) bool {
 // timeToDeferral returns the age at which the interaction is to be deferred, counted from when it was read from the
 // gateway. That is limit at most, and less if requests take long to reach Discord.
 func (c *Context) timeToDeferral(limit time.Duration) time.Duration {
-	var distance deferral.Distance
-	if n := c.rt.node.Load(); n != nil {
-		distance = n.Distance(c.rt.name)
-	}
+	distance := c.rt.distance()
 	// A node that has just started can't have checked its clock, and trusts it. The interactions of its outage come
 	// seconds late, and would otherwise expire, whereas a clock that is ahead only causes an early deferral.
 	distance.Measured = true

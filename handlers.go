@@ -12,7 +12,6 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/author/interactions"
 	"github.com/botnode/botnode/internal/author/payload"
 	"github.com/botnode/botnode/internal/diagnostics/stack"
 	"github.com/botnode/botnode/internal/input/suggest"
@@ -114,12 +113,13 @@ func Filter(want func(raw []byte) bool) Option { return func(h *handler) { h.fil
 func Upcoming() Option { return func(h *handler) { h.upcoming = true } }
 
 // AnyAge lets the handler run for interactions whose three-second deadline has passed, as after an outage of the bot.
-// Handlers without this option skip such interactions, since no answer would arrive. A skipped event counts as handled,
-// and is counted in the metric botnode_interactions_skipped_total.
+// Handlers without this option skip such interactions, since their users have seen an error. The deadline counts from
+// the user's action, by Discord's clock. A skipped event counts as handled, and is counted in the metric
+// botnode_interactions_skipped_total.
 //
-// A handler that started in time doesn't need this option. If it defers and its node dies, the next node runs it again:
-// the repeated Defer succeeds, and follow-ups arrive for the 15 minutes in which the interaction's token is valid. Once
-// Discord reports that the interaction has expired, no handler is retried.
+// A handler that has answered or deferred in time doesn't need this option. If its node dies, the next node runs it
+// again: the repeated Defer succeeds, and follow-ups arrive for the 15 minutes in which the interaction's token is
+// valid. Once Discord reports that the interaction has expired, no handler is retried.
 func AnyAge() Option { return func(h *handler) { h.anyAge = true } }
 
 // LateInteractions sets the option AnyAge on handlers that are already registered.
@@ -201,12 +201,6 @@ type handler struct {
 	// due returns the last time in (after, until] at which a schedule is due. It is nil for other handlers.
 	due    func(after, until time.Time) (time.Time, bool)
 	queued bool // see QueueRuns
-}
-
-// skips reports whether an interaction is too old for the handler. A handler that may have
-// started before runs at any age, since it may have deferred its answer.
-func (h *handler) skips(e *fsm.Entry, begun bool, now time.Time) bool {
-	return !h.anyAge && !begun && interactions.Late(e, now)
 }
 
 // orderOf returns the order of a handler.

@@ -11,7 +11,6 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/author/commands"
@@ -24,6 +23,7 @@ import (
 	"github.com/botnode/botnode/internal/diagnostics/logthrottle"
 	"github.com/botnode/botnode/internal/diagnostics/stack"
 	"github.com/botnode/botnode/internal/diagnostics/story"
+	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/shard"
 )
@@ -137,6 +137,14 @@ func (rt *runtime) wallFor(e *fsm.Entry) time.Time {
 	return now
 }
 
+// distance returns what the bot's last requests have shown about the time to Discord, and about its clock.
+func (rt *runtime) distance() deferral.Distance {
+	if n := rt.node.Load(); n != nil {
+		return n.Distance(rt.name)
+	}
+	return deferral.Distance{}
+}
+
 // now reads the clock of timers and expiring keys. Tests can advance this clock.
 func (rt *runtime) now() time.Time {
 	if n := rt.node.Load(); n != nil {
@@ -241,8 +249,6 @@ func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 	switch {
 	case h == nil:
 		return shard.Outcome{Err: fmt.Errorf("%w: %q", shard.ErrNoHandler, d.Handler)}
-	case d.Entry.Type == discord.EventInteractionCreate && h.skips(d.Entry, d.Repeat, rt.wallFor(d.Entry)):
-		return shard.Outcome{Late: true}
 	case h.filter != nil && !h.filter(d.Entry.Raw):
 		d.Notes.Skip(story.Filtered)
 		return shard.Outcome{}
@@ -259,7 +265,8 @@ func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 		}
 	}()
 	out, done := rt.drafts.Handle(ctx, d.Entry, d.Handler, func(t *drafts.Txn) shard.Outcome {
-		if c != nil {
+		isFirstRun := c == nil
+		if !isFirstRun {
 			d.Notes.Restart()
 		}
 		attempt = rt.newAttempt(d, t)
@@ -272,6 +279,11 @@ func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 		c.autoDefer = h.autoDefer
 		c.reply.private.Store(h.ephemeral)
 		c.surviveDeletedDeferral(h)
+		if isFirstRun {
+			if err := c.checkDeadlineBeforeRun(h); err != nil {
+				return deadlineOutcome(err)
+			}
+		}
 		c.planDeferral(h, d.Gate)
 		if err := c.checkEarlierCrash(h, d.Crashes); err != nil {
 			return shard.Outcome{Err: err}
@@ -355,6 +367,9 @@ func (c *Context) run(h *handler, settled func() error) shard.Outcome {
 		return shard.Outcome{Late: true}
 	}
 	if err == nil {
+		if err := c.checkDeadlineBeforeCommit(h); err != nil {
+			return deadlineOutcome(err)
+		}
 		err = c.announceAnswers()
 	}
 	if err == nil && !c.autoDefer && !c.api.Answered() && len(c.answers) == 0 {

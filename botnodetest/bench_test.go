@@ -1,12 +1,15 @@
 package botnodetest_test
 
 import (
+	"errors"
 	"runtime"
 	"strconv"
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/botnodetest"
+	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/faket"
 )
 
@@ -48,6 +51,27 @@ func BenchmarkKillLeader(b *testing.B) {
 	b.ReportMetric(perMS(answer, b.N), "ms/answer")
 	b.ReportMetric(perMS(back, b.N), "ms/restart")
 	b.ReportMetric(0, "ns/op")
+}
+
+// BenchmarkCommand is a slash command that counts and announces, from its user's action to its answer.
+func BenchmarkCommand(b *testing.B) {
+	tb := botnodetest.Start(b, func() *botnode.Bot {
+		bot := botnode.New()
+		botnode.Slash(bot, "pay", "Pay", func(i *botnode.Interaction, _ struct{}) error {
+			return errors.Join(i.KV().Add("paid", 1), i.Announce("paid"))
+		})
+		return bot
+	}, botnodetest.Nodes(1))
+	b.ReportAllocs()
+	for b.Loop() {
+		sent, err := tb.Discord().Interact(sim.Interact{Name: "pay"})
+		if err == nil {
+			_, err = sent.Answer(b.Context())
+		}
+		if err != nil {
+			b.Fatal(err)
+		}
+	}
 }
 
 // BenchmarkMemory is what a node of a cluster of three adds to the heap.

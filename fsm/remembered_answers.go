@@ -28,6 +28,8 @@ type storedAnswer struct {
 const (
 	// StatusStep is the Status of an answer that holds the result of a handler's step.
 	StatusStep = 1
+	// statusClaim is the Status of an answer that says that a step with AtMostOnce has begun.
+	statusClaim = 2
 	// AnswerLife is how long an answer without an event is kept, in milliseconds.
 	AnswerLife = 15 * 60 * 1000
 	// MaxExpiringAnswers bounds the bytes of the answers without an event. Above the bound, the answers that would
@@ -186,6 +188,17 @@ func (b *Bot) Answer(name string, now int64) (Answer, bool) {
 		return Answer{}, false
 	}
 	return a.Answer, true
+}
+
+// HasStep reports whether a handler has stored the result or the claim of a step for the event at a position.
+func (b *Bot) HasStep(pos uint64) bool {
+	for name := range b.answers.byEvent[pos] {
+		a, _ := b.answers.byName.Get(name)
+		if isStep := a.Status == StatusStep || a.Status == statusClaim; isStep && !a.Deleted {
+			return true
+		}
+	}
+	return false
 }
 
 // HasAnswerFor reports whether an answer tells of an object that isn't known to be deleted.

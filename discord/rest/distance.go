@@ -26,9 +26,11 @@ type distanceMeter struct {
 // sample is what one response has shown about the time to Discord, and about Discord's clock.
 type sample struct {
 	roundTrip time.Duration
-	// If the response had a date, the node's clock is ahead of Discord's by at least leastLead, and at most mostLead.
-	hasDate             bool
-	leastLead, mostLead time.Duration
+	// date is the response's date, or zero. Discord wrote it between the request and the response, and rounded it down
+	// to a second.
+	date time.Time
+	// received is only read as a monotonic time, so that the sample stays true when the node's clock is set.
+	received time.Time
 }
 
 // Distance returns what the last responses have shown about the time to Discord, and about its clock. A node needs that
@@ -40,22 +42,44 @@ func (t *RoundTripper) Distance() (d deferral.Distance) {
 	if len(m.samples) == 0 {
 		return d
 	}
-	var roundTrips, mostLeads []time.Duration
-	isAhead := false
+	roundTrips := make([]time.Duration, 0, distanceSamples)
 	for _, s := range m.samples {
 		roundTrips = append(roundTrips, s.roundTrip)
-		if s.hasDate {
-			isAhead = isAhead || s.leastLead > 0
-			mostLeads = append(mostLeads, s.mostLead)
-		}
 	}
 	d.Measured = true
 	slices.Sort(roundTrips)
 	d.RoundTrip = roundTrips[(len(roundTrips)-1)/2]
-	if isAhead {
-		d.ClockLead = max(slices.Min(mostLeads), 0)
+	leastLead, mostLead := m.clockLead(t.opts.Wall())
+	if isWrong := leastLead > 0 || mostLead < 0; isWrong {
+		d.ClockLead = mostLead
 	}
+	d.Uncertainty = d.ClockLead - leastLead
 	return d
+}
+
+// clockLead returns bounds of how far a clock that shows wall is ahead of Discord's. Both are 0 if no response had a
+// date. The caller holds the lock.
+func (m *distanceMeter) clockLead(wall time.Time) (least, most time.Duration) {
+	now := time.Now()
+	hasBounds := false
+	for _, s := range slices.Backward(m.samples) {
+		if s.date.IsZero() {
+			continue
+		}
+		atMost := wall.Sub(s.date) - now.Sub(s.received)
+		atLeast := atMost - s.roundTrip - time.Second
+		if hasBounds {
+			atLeast = max(atLeast, least)
+			atMost = min(atMost, most)
+		}
+		if atLeast > atMost {
+			break // the monotonic clock has drifted or stood still since this sample
+		}
+		least = atLeast
+		most = atMost
+		hasBounds = true
+	}
+	return least, most
 }
 
 // measure adds a sample for a response that has just come.
@@ -64,12 +88,9 @@ func (t *RoundTripper) measure(req *http.Request, res *http.Response, took time.
 	if isLarge || res.StatusCode >= http.StatusInternalServerError {
 		return
 	}
-	s := sample{roundTrip: took}
-	// Discord wrote the date between the request and the response, and rounded it down to a second.
+	s := sample{roundTrip: took, received: time.Now()}
 	if date, err := http.ParseTime(res.Header.Get("Date")); err == nil {
-		s.hasDate = true
-		s.mostLead = t.opts.Wall().Sub(date)
-		s.leastLead = s.mostLead - took - time.Second
+		s.date = date
 	}
 	m := &t.distance
 	m.mu.Lock()

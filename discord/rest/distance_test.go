@@ -62,7 +62,7 @@ func TestDistance(t *testing.T) {
 			{"an outage", 2, 500, 0, 5000, 0, 100, 0},
 			{"mostly slow ones", 2, 200, 0, 1000, 0, 1000, 0},
 			{"a clock that is ahead", 8, 200, 0, 100, 1300, 100, 1400},
-			{"fast ones, and a clock that is behind", 8, 200, 0, 100, -5000, 100, 0},
+			{"fast ones, and a clock that is behind", 8, 200, 0, 100, -5000, 100, -4900},
 		} {
 			api = farAPI{takes: millis(step.ms), status: step.status}
 			skew = millis(step.skewMS)
@@ -72,9 +72,18 @@ func TestDistance(t *testing.T) {
 			want := deferral.Distance{
 				Measured: true, RoundTrip: millis(step.wantMS), ClockLead: millis(step.wantLeadMS),
 			}
-			if got := trip.Distance(); got != want {
+			got := trip.Distance()
+			if got.ClockLead < skew || got.ClockLead-got.Uncertainty > skew {
+				t.Errorf("after %s: %+v rules out the true lead, %v", step.what, got, skew)
+			}
+			got.Uncertainty = 0
+			if got != want {
 				t.Errorf("after %s: got %+v, want %+v", step.what, got, want)
 			}
+		}
+		skew += time.Hour
+		if got, want := trip.Distance().ClockLead, time.Hour-millis(4900); got != want {
+			t.Errorf("after the clock was set, and without a new response: the lead is %v, want %v", got, want)
 		}
 	})
 }

@@ -12,7 +12,7 @@ import (
 const (
 	// StatusStep marks a step's result. Package fsm has the same value as fsm.StatusStep, for erasing data.
 	StatusStep = 1
-	// statusClaim marks the claim of a step with AtMostOnce.
+	// statusClaim marks the claim of a step with AtMostOnce. Package fsm has this value too.
 	statusClaim = 2
 )
 

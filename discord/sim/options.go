@@ -138,6 +138,9 @@ type Options struct {
 	AckWindow time.Duration
 	// Excused, if set, returns how much of the time since a moment doesn't count towards AckWindow.
 	Excused func(since time.Time) time.Duration
+	// ClockLead is how far Discord's clock is ahead of the machine's, in new ids and in the header Date. To a bot it
+	// looks as if its own clock were behind by that much.
+	ClockLead time.Duration
 	// TokenWindow is the life of an interaction's token; default 15 min.
 	TokenWindow time.Duration
 

@@ -175,6 +175,9 @@ func (s *Server) Ledger() *Ledger { return s.ledger }
 
 // ServeHTTP serves the gateway, the REST API and the control API.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if s.opts.ClockLead != 0 {
+		w.Header().Set("Date", time.Now().Add(s.opts.ClockLead).UTC().Format(http.TimeFormat))
+	}
 	if s.refuseBlocked(w, r) {
 		return
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/testkit/testbot"
 	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/test/tally"
 )
@@ -40,6 +41,7 @@ type result struct {
 	orders     int // orders that have committed
 	calls      int // of the paid service
 	commands   int // commands that were acknowledged
+	expired    int // commands for handlers in Go that Discord has delivered, and that weren't acknowledged
 	processes  int // of the worker
 	listeners  int // runs of the worker's listeners
 	identifies int
@@ -123,6 +125,7 @@ func (r *run) judge(ctx context.Context) {
 		r.worker.judgeCount(ctx)
 	} else {
 		r.commands.judge(r.commands.storedEffects(ctx))
+		r.commands.judgeExpired(ctx)
 	}
 	r.liveness()
 	r.judgePlaces(ctx)
@@ -225,6 +228,7 @@ func (r *run) store(ctx context.Context, n *node, want *tally.Want) {
 	items = slices.DeleteFunc(items, func(it api.KVItem) bool {
 		judgedElsewhere := []string{
 			historyPrefix, clockPrefix, markPrefix, orderPrefix, commandPrefix, "botnode/timer/distant/", ballastKey,
+			testbot.BeganPrefix,
 		}
 		return slices.ContainsFunc(judgedElsewhere, func(prefix string) bool {
 			return strings.HasPrefix(it.Key, prefix)
@@ -392,14 +396,15 @@ func (r *run) alone(x record) bool {
 func (res *result) String() string {
 	return fmt.Sprintf("%v: faults %v, %d left out; actions %v; %d messages, %d withheld by Discord, "+
 		"%d undone by restores, answers hidden by their nonce %d, retried dead letters %d; "+
-		"%d orders with %d paid calls; %d commands; %d processes of the worker with %d runs of listeners; "+
+		"%d orders with %d paid calls; %d commands, %d expired; "+
+		"%d processes of the worker with %d runs of listeners; "+
 		"%d runs interrupted for good, %d jobs lost before they began, %d notices; "+
 		"IDENTIFYs %d, RESUMEs %d; digests %d, compared at %d indexes; owners of %d epochs; "+
 		"%d requests to the store, %d of unknown outcome; "+
 		"%d packets lost; silent with a majority for %v at most; healed in %v; %d violations",
 		res.length, res.faults, res.skipped, res.actions, res.messages, res.withheld,
 		res.undone, res.hidden, res.blamed,
-		res.orders, res.calls, res.commands, res.processes, res.listeners,
+		res.orders, res.calls, res.commands, res.expired, res.processes, res.listeners,
 		res.interrupted, res.neverBegun, res.notices,
 		res.identifies, res.resumes, res.digests, res.compared, res.epochs, res.ops, res.unknown, res.packets,
 		res.silent.Round(time.Millisecond), res.heal.Round(time.Millisecond), len(res.violations))

@@ -77,9 +77,30 @@ func discordGuards() []guard {
 		{
 			name: "deferral/clock", protects: "A clock that is ahead has no answer in time deferred.",
 			file: "discord/rest/distance.go",
-			cut:  "max(slices.Min(mostLeads), 0)",
-			with: "0",
+			cut:  "d.ClockLead = mostLead",
+			with: "d.ClockLead = 0",
 			pkg:  "proxy", test: "TestAnswerInTimeIsLeftAlone",
+		},
+		{
+			name: "expiry/refused", protects: "A command that has expired during an outage takes no effect.",
+			file: "expiry.go",
+			cut:  "disgorest.IsJSONErrorCode(err, rest.CodeUnknownInteraction)",
+			with: "disgorest.IsJSONErrorCode(nil, rest.CodeUnknownInteraction)",
+			pkg:  "test/scenario/author", test: "TestInteractionsOfAnOutageTakeNoEffect",
+		},
+		{
+			name: "expiry/commit", protects: "A command that expires during its run takes no effect.",
+			file: "expiry.go",
+			cut:  "len(c.answers) > 0 && !c.api.Answered()",
+			with: "len(c.answers) < 0 && !c.api.Answered()",
+			pkg:  "test/scenario/author", test: "TestAnInteractionThatExpiresDuringItsRunTakesNoEffect",
+		},
+		{
+			name: "expiry/clock", protects: "A clock that is behind doesn't make an expired command look new.",
+			file: "internal/events/deferral/distance.go",
+			cut:  "at.Sub(id.Time()) - d.ClockLead + d.Uncertainty",
+			with: "at.Sub(id.Time()) - d.ClockLead",
+			pkg:  "test/scenario/author", test: "TestALateInteractionIsPaidOnlyIfItIsAnswered",
 		},
 		{
 			name: "deferral/clicked-follow-up", protects: "A click on a late answer names the answer's command.",

@@ -150,7 +150,7 @@ func (s *superseding) mustRun(v *view, e *fsm.Entry) bool {
 func (s *superseding) sentAt(e *fsm.Entry) int64 {
 	var clockLead time.Duration
 	if list := s.host.interactionsOf(s.Ref.Bot); list != nil {
-		clockLead = list.distance.ClockLead
+		clockLead = max(list.distance.ClockLead, 0) // in doubt, an event counts as new
 	}
 	return s.copy.delivery.pace.sentAt(e) + clockLead.Milliseconds()
 }

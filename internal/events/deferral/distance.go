@@ -33,9 +33,13 @@ type Distance struct {
 	// RoundTrip is the time from a request to its response. Nothing tells how much of that the request alone takes, so
 	// all of it counts.
 	RoundTrip time.Duration
-	// ClockLead is 0 unless a response has proved that the node's clock is ahead of Discord's. It is then the most that
-	// the clock can be ahead. An age that is computed from an id is too high by that much.
+	// ClockLead is 0 unless a response has proved that the node's clock differs from Discord's. It is then the most
+	// that the clock can be ahead, which is negative if it is behind. An age that is computed from an id is too high by
+	// that much.
 	ClockLead time.Duration
+	// Uncertainty is how much older than its Age an interaction may be when a request for it reaches Discord. It is at
+	// most a round trip and a second, since Discord tells its time in whole seconds.
+	Uncertainty time.Duration
 }
 
 // Age returns how old the interaction with this id was at a time of the node's clock, or 0 if that isn't known.
@@ -44,6 +48,26 @@ func (d Distance) Age(id discord.Snowflake, at time.Time) time.Duration {
 		return 0
 	}
 	return max(at.Sub(id.Time())-d.ClockLead, 0)
+}
+
+// IsSurelyOpen reports whether a first answer that is sent at a time of the node's clock arrives in time, however wrong
+// that clock is.
+func (d Distance) IsSurelyOpen(id discord.Snowflake, at time.Time) bool {
+	mostAge := at.Sub(id.Time()) - d.ClockLead + d.Uncertainty
+	// An id from the future shows that the measurement is outdated, as after the machine was suspended.
+	return d.Measured && mostAge > -margin && mostAge < AnswerWindow-margin
+}
+
+// IsProbablyOpen is IsSurelyOpen, but trusts a clock that no response has proved wrong.
+func (d Distance) IsProbablyOpen(id discord.Snowflake, at time.Time) bool {
+	trusted := Distance{Measured: true}
+	return d.IsSurelyOpen(id, at) || (d.ClockLead == 0 && trusted.IsSurelyOpen(id, at))
+}
+
+// UntilClosed returns how long after a time of the node's clock Discord surely accepts no first answer any more.
+func (d Distance) UntilClosed(id discord.Snowflake, at time.Time) time.Duration {
+	leastAge := d.Age(id, at) - d.RoundTrip - time.Second
+	return AnswerWindow - max(leastAge, 0)
 }
 
 // Wait returns how long to wait before deferring the interaction with this id, counted from read, the time at which the

@@ -24,6 +24,9 @@ const (
 	DrawCommand = "draw"
 )
 
+// BeganPrefix begins the key in which a command stores when the run that took effect began, in Unix milliseconds.
+const BeganPrefix = "began/"
+
 // SlowCommandTime is how long SlowCommand takes.
 const SlowCommandTime = 3500 * time.Millisecond
 
@@ -36,6 +39,10 @@ func addCommands(b *botnode.Bot, patience botnode.Option) {
 	add := func(name string, handle func(i *botnode.Interaction, n int) error) {
 		botnode.Slash(b, name, "A command of the tests", func(i *botnode.Interaction, o commandOptions) error {
 			if err := i.KV().Add("command/"+strconv.Itoa(o.N), 1); err != nil {
+				return err
+			}
+			began := strconv.AppendInt(nil, time.Now().UnixMilli(), 10)
+			if err := i.KV().Put(BeganPrefix+strconv.Itoa(o.N), began); err != nil {
 				return err
 			}
 			return handle(i, o.N)
