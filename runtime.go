@@ -11,6 +11,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/author/commands"
@@ -50,6 +51,8 @@ type runtime struct {
 	mentions *restclient.Mentions
 	// deferrals defers interactions that would expire otherwise.
 	deferrals interactions.Deferrals
+	// interactionRuns are the runs of handlers for interactions that are in progress.
+	interactionRuns interactionRuns
 	// httpClient is the HTTP client from the bot's RESTOptions, or nil.
 	httpClient *http.Client
 	// owners are the owners of the application, once OwnerOnly has asked Discord for them.
@@ -76,6 +79,7 @@ func (rt *runtime) named(name string) { rt.name = name }
 func (rt *runtime) attach(n *node.Node) {
 	rt.deferrals.Excused = n.Excused
 	rt.node.Store(n)
+	n.CountWaitingUsers(rt.countWaitingUsers)
 	rt.bot.rt.Store(rt)
 	rt.warnUnusedMiddleware()
 	rt.warnLiteralBraces()
@@ -358,6 +362,10 @@ func keepAnswers(a *rest.Attempt) {
 // run runs a handler once. settled waits until its requests have their answers.
 func (c *Context) run(h *handler, settled func() error) shard.Outcome {
 	c.late = c.overdue()
+	if c.entry.Type == discord.EventInteractionCreate {
+		c.rt.interactionRuns.add(c, h)
+		defer c.rt.interactionRuns.remove(c)
+	}
 	err := h.run(c)
 	if e := asUserError(err); e != nil {
 		err = c.handleUserError(e)

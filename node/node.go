@@ -74,6 +74,7 @@ type Node struct {
 
 	// Reports on the node and the cluster.
 	problems report.Problems
+	waiting  report.WaitingCounters
 	report   *report.Cluster
 	history  *report.History
 

@@ -30,8 +30,9 @@ func (n *Node) openReports() {
 			Self: n.self, Version: n.o.Version, Dir: n.o.stateDir(),
 			Started: n.started, ClusterID: n.ClusterID, State: n.Replica,
 			Identity: n.identity, Raft: r, Manager: n.manager, Bots: n.bots, Backups: n.backups, Peers: n.peers,
-			CatchingUp: n.member.CatchingUp, Problems: &n.problems, ClusterName: n.o.ClusterName,
-			StoodDown: n.stoodDownFolders, AlertFlags: status.AlertFlags(n.o.ID, n.o.Alerts.URL, n.o.Alerts.Text),
+			CatchingUp: n.member.CatchingUp, Problems: &n.problems, Waiting: &n.waiting,
+			ClusterName: n.o.ClusterName,
+			StoodDown:   n.stoodDownFolders, AlertFlags: status.AlertFlags(n.o.ID, n.o.Alerts.URL, n.o.Alerts.Text),
 		},
 		HTTPAddr: n.o.HTTPAddr, Insecure: n.o.Insecure, Members: n.gossip,
 		Transport: n.transport, Keys: n.keys, Hashes: n.hashes,
@@ -44,6 +45,9 @@ func (n *Node) openReports() {
 		n.history.Scheduled[b.Name] = b.Schedules
 	}
 }
+
+// CountWaitingUsers registers a function that tells the status whose deferred interactions have no answer yet.
+func (n *Node) CountWaitingUsers(count func(status.Waiting)) { n.waiting.Add(count) }
 
 // peerHandlers returns the handlers of other nodes' requests, by kind.
 func (n *Node) peerHandlers() map[string]peers.Handler {

@@ -55,6 +55,7 @@ func (p *Process) startProxy() (err error) {
 	p.node.SetWorkers(p.Drain)
 	p.node.ServeWorkerMessages(p.proxy.Deliver)
 	p.node.MeasuresWorkers(p.workerUsage, p.workerFlags)
+	p.node.CountWaitingUsers(p.countWaitingUsers)
 	if o.Listener != nil {
 		p.node.ServesProxy(p.ProxyAddr(), p.proxy.Clients)
 	}
@@ -72,6 +73,14 @@ func (p *Process) workerUsage() status.CopyUsage {
 		}
 	}
 	return all
+}
+
+func (p *Process) countWaitingUsers(waiting status.Waiting) {
+	for _, usage := range p.proxy.WorkerUsage() {
+		for _, in := range usage.Unanswered {
+			waiting.Add(in.Bot, in.Kind, in.Name, in.Age)
+		}
+	}
 }
 
 func (p *Process) workerFlags() (all []status.Flags) {

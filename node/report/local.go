@@ -36,6 +36,7 @@ type Local struct {
 	// CatchingUp reports whether this process has yet to catch up or register.
 	CatchingUp func() bool
 	Problems   *Problems
+	Waiting    *WaitingCounters
 	// StoodDown lists the folders of clusters that this node has given up.
 	StoodDown func() []api.StoodDownFolder
 	// ClusterName is this node's name for its cluster; may be "".
@@ -115,6 +116,7 @@ func (l *Local) Report() status.Report {
 		Backup:      l.Backups.Report(),
 		Disk:        l.space(),
 		Problems:    l.Problems.list(),
+		Waiting:     l.Waiting.count(),
 		Followers:   l.followers(),
 		Links:       l.Peers.SettledLinks(status.LinkSettles),
 		ClusterName: l.ClusterName,

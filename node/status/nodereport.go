@@ -50,6 +50,8 @@ type Report struct {
 	StoodDown []api.StoodDownFolder `json:"stood_down,omitempty"`
 	// Problems are those that the node's programs have reported, the node's bans, and its requests that wait.
 	Problems []api.Problem `json:"problems,omitempty"`
+	// Waiting has the deferred interactions that run at this node, and whose answers are overdue.
+	Waiting Waiting `json:"waiting,omitempty"`
 	// Readiness says by bot what would keep the node from running it; nil from older versions.
 	Readiness map[string]Readiness `json:"readiness,omitempty"`
 	// Flags are those of the node, and of the supervisors that are connected to it; nil from older versions.

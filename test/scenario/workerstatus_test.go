@@ -6,8 +6,10 @@ import (
 	"errors"
 	"regexp"
 	"testing"
+	"time"
 
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/testworker"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -19,6 +21,30 @@ func (c *cluster) statusMatches(id, pattern string) {
 	wait.For(c.T, pattern, func() error {
 		out := c.OK(id, "status")
 		return wait.That(regexp.MustCompile(pattern).MatchString(out), "the status at %s is:\n%s", id, out)
+	})
+}
+
+func TestStatusNamesAWorkersCommandThatHangs(t *testing.T) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
+		script := func(p *testworker.Process) {
+			p.Serve(discord.IntentGuilds, func(e *testworker.Event) error {
+				if e.Type == discord.EventInteractionCreate {
+					p.Sleep(40 * time.Second)
+				}
+				return nil
+			})
+		}
+		c := clusterWithWorker(t, script, nil)
+		other := c.Other(c.Bot().Worker.Node)
+		for range 2 {
+			_, err := c.Sim.Interact(sim.Interact{Name: "report"})
+			c.Must(err)
+		}
+		time.Sleep(32 * time.Second) // on the virtual clock
+		c.statusMatches(other, `for a deferred answer: /report \(2 uses, the oldest for 32s\)\n`)
+		time.Sleep(20 * time.Second) // the listeners end, and a node withdraws its deferrals
+		c.lacks(c.OK(other, "status"), "deferred answer")
 	})
 }
 

@@ -4,6 +4,7 @@ package workers
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"testing"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/internal/testkit/wait"
+	"github.com/botnode/botnode/node/status"
 )
 
 const realAnswer = "real answer"
@@ -127,6 +129,36 @@ func (b *waitingBot) interruptCommands() {
 	wait.For(b.T, "the list of errors has the command", func() error { return b.node.says(user, "errors") })
 	wait.For(b.T, "its story has the notice", func() error {
 		return b.node.says("the user got the notice", "why", thinking.String())
+	})
+}
+
+func TestStatusNamesTheCommandsThatHang(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long form: the status waits for half a minute")
+	}
+	withWaitingBot(t, byKill, nil, func(b *waitingBot) {
+		release := b.hold(b.pid)
+		for _, command := range []string{"replied", "edited", "thinking", "thinking", "silent", "unawaited"} {
+			b.pause(command, realAnswer)
+		}
+		waits := regexp.MustCompile(`for a deferred answer: /thinking \(2 uses, the oldest for \w+\), ` +
+			`/silent \(1 use, the oldest for \w+\), /unawaited \(1 use, the oldest for \w+\)$`)
+		problem := func() (message string) {
+			st, err := b.node.status(b.node.Alive()[0])
+			b.Must(err)
+			for _, p := range st.Problems {
+				if p.Code == "commands_wait" {
+					message = p.Message
+				}
+			}
+			return message
+		}
+		wait.Within(b.T, "the status names the commands", status.LongDelay+wait.Patience, func() error {
+			message := problem()
+			return wait.That(waits.MatchString(message), "it says %q", message)
+		})
+		release()
+		wait.Until(b.T, "the problem is gone", func() bool { return problem() == "" })
 	})
 }
 

@@ -22,6 +22,8 @@ type Usage struct {
 	// StartMemory and Blocked are the results of protocol.WorkerCopy.StartMemory and IsBlocked.
 	StartMemory uint64
 	Blocked     bool
+	// Unanswered is the result of protocol.WorkerCopy.UnansweredDeferrals.
+	Unanswered []protocol.UnansweredDeferral
 }
 
 // NoteShardsTold records the answer to a client's Get Gateway Bot, if the client is a worker's copy.
@@ -53,7 +55,7 @@ func (h *Host) Usage() map[uint64]Usage {
 		if c.worker != nil {
 			all[id] = Usage{
 				c.usage, time.Since(c.addedAt), c.worker.EventsWaitFor(), c.rerunWaiting(), c.shardsTold,
-				c.worker.StartMemory(), c.worker.IsBlocked(),
+				c.worker.StartMemory(), c.worker.IsBlocked(), c.worker.UnansweredDeferrals(h.o.Backend.Wall()),
 			}
 		}
 	}

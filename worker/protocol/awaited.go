@@ -6,6 +6,7 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/events/deferral"
+	"github.com/botnode/botnode/internal/events/origin"
 )
 
 // A copy tells the cluster, with the reports of its progress, which users still wait for its answers. When the copy
@@ -119,6 +120,26 @@ func (r *interactionRuns) dropAwaitedOfNextCopy() {
 	r.awaited.drop(func(in awaitedAnswer) bool {
 		return r.events.at(in.Pos) != nil && !slices.Contains(r.copy.life.verdict.lastRuns, in.Pos)
 	})
+}
+
+// UnansweredDeferral is an interaction that the program or a node has deferred, and whose user waits for the answer.
+type UnansweredDeferral struct {
+	Bot  string
+	Kind origin.Kind
+	Name string
+	Age  time.Duration
+}
+
+// UnansweredDeferrals lists those that the copy has begun, with their ages at a time of the node's clock.
+func (c *WorkerCopy) UnansweredDeferrals(wall time.Time) (all []UnansweredDeferral) {
+	at := Moment{Now: c.now(), Wall: wall.UnixMilli()}
+	for _, in := range c.interactions.awaited.all {
+		isDeferred := in.Answered() || in.deferred
+		if isDeferred && in.userWaits(at) {
+			all = append(all, UnansweredDeferral{in.Bot, in.Kind, in.Name, millis(at.Wall - in.readAt)})
+		}
+	}
+	return all
 }
 
 // hasAnswer reports whether the program has given more than a deferral, even if Discord has refused that.

@@ -67,9 +67,22 @@ func (c *RunClient) Answer() dgo.InteractionResponseType {
 	return cmp.Or(dgo.InteractionResponseType(c.answer.Load()), dgo.InteractionResponseTypeCreateMessage)
 }
 
+// HasOnlyDeferred reports whether the run has deferred an interaction, and has shown nothing since.
+func (c *RunClient) HasOnlyDeferred() bool { return isDeferral(c.Answer()) && !c.followedUp.Load() }
+
+func isDeferral(answer dgo.InteractionResponseType) bool {
+	return answer == dgo.InteractionResponseTypeDeferredCreateMessage ||
+		answer == dgo.InteractionResponseTypeDeferredUpdateMessage
+}
+
 // noteAnswer updates the result of Answer after a successful request. The body of an answer with files doesn't show its
 // type here. Answer then reports a message, which such an answer is.
 func (c *RunClient) noteAnswer(endpoint *disgorest.Endpoint, body any) {
+	switch endpoint {
+	case disgorest.CreateFollowupMessage, disgorest.UpdateFollowupMessage, disgorest.UpdateInteractionResponse,
+		disgorest.DeleteInteractionResponse:
+		c.followedUp.Store(true)
+	}
 	if endpoint == disgorest.CreateFollowupMessage { // a follow-up takes the place of a deferred answer
 		c.answer.Store(int32(dgo.InteractionResponseTypeCreateMessage))
 		c.reportAnswer()
@@ -84,9 +97,7 @@ func (c *RunClient) MarkAnswered(answer dgo.InteractionResponseType) {
 	c.answer.Store(int32(answer))
 	c.answered.Store(true)
 	c.reportAnswer()
-	deferred := answer == dgo.InteractionResponseTypeDeferredCreateMessage ||
-		answer == dgo.InteractionResponseTypeDeferredUpdateMessage
-	if deferred && c.OnDeferred != nil {
+	if isDeferral(answer) && c.OnDeferred != nil {
 		c.OnDeferred()
 	}
 }

@@ -44,6 +44,7 @@ type RunClient struct {
 	late           atomic.Bool  // Discord has said that an interaction is too old to be answered
 	answered       atomic.Bool  // an interaction has been answered
 	answeredBefore atomic.Bool  // it was answered before this run
+	followedUp     atomic.Bool  // a message of an interaction has been added, edited or deleted since
 	retryAfter     atomic.Int64 // see noteRateLimit
 	answer         atomic.Int32 // see Answer
 	waited         atomic.Int64 // see Waited

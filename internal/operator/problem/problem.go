@@ -29,6 +29,7 @@ var Kinds = map[string]Kind{
 	"catching_up":             Fault,
 	"clock_wrong":             Fault,
 	"commands_not_registered": Fault,
+	"commands_wait":           Advisory,
 	"config_differs":          Advisory,
 	"dead_letters":            Fault,
 	"disk_low":                Fault,
