@@ -417,6 +417,10 @@ func Put[T any](kv Updater, key string, value T) error {
 // Update changes the JSON value of a key, and returns the new value. f gets a pointer to the current value, or to the
 // zero value if the key is absent, and changes that value.
 //
+// If T is a struct, the top-level fields of the stored object that T lacks are kept, so that a program that was rolled
+// back doesn't erase what its newer version has added. That doesn't hold if T has its own MarshalJSON or UnmarshalJSON.
+// [Put] replaces the whole value.
+//
 // On a conflict with another writer only f runs again, not the handler. So f may run several times, and must depend on
 // nothing but its argument. The committed value may then differ from the value that Update returned. A handler that
 // shows the value to a user should therefore use [Context.Announce]: once a handler has announced a message, a conflict

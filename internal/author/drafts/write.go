@@ -4,10 +4,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"strconv"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/author/stored"
 )
 
 // A transaction, Txn, collects a handler's writes until its commit. The transactions of one node are kept in an order,
@@ -64,7 +66,11 @@ func JSON[T any](key string, f func(*T) error, last *T) func(old []byte) ([]byte
 			return nil, err
 		}
 		*last = v
-		return json.Marshal(v)
+		encoded, err := json.Marshal(v)
+		if err != nil {
+			return nil, err
+		}
+		return stored.KeepUnknown(reflect.TypeFor[T](), old, encoded), nil
 	}
 }
 

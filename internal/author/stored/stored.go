@@ -12,6 +12,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"unicode"
 )
 
 // Decode is json.Unmarshal, but refuses what looks like a renamed field: an object has a value for which its struct
@@ -47,8 +48,8 @@ func renamed(value any, t reflect.Type) (lost, unset string) {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
 	}
-	if p := reflect.PointerTo(t); p.Implements(unmarshaler) || p.Implements(marshaler) {
-		return "", "" // the type has its own encoding, which its fields don't describe
+	if hasOwnEncoding(t) {
+		return "", ""
 	}
 	var parts []any
 	switch value := value.(type) {
@@ -76,6 +77,12 @@ var (
 	unmarshaler = reflect.TypeFor[json.Unmarshaler]()
 	marshaler   = reflect.TypeFor[json.Marshaler]()
 )
+
+// hasOwnEncoding reports whether a type has methods for JSON, so that its fields don't describe its encoding.
+func hasOwnEncoding(t reflect.Type) bool {
+	p := reflect.PointerTo(t)
+	return p.Implements(unmarshaler) || p.Implements(marshaler)
+}
 
 // renamedField is renamed for a struct.
 func renamedField(object map[string]any, fields []field) (lost, unset string) {
@@ -115,7 +122,7 @@ func fieldsOf(t reflect.Type, outer ...reflect.Type) (out []field) {
 		if f.Tag.Get("json") == "-" {
 			continue
 		}
-		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		name := taggedName(f)
 		inner := f.Type
 		if inner.Kind() == reflect.Pointer {
 			inner = inner.Elem()
@@ -125,7 +132,7 @@ func fieldsOf(t reflect.Type, outer ...reflect.Type) (out []field) {
 			if !slices.Contains(outer, inner) { // a struct may embed a pointer to itself
 				embedded = append(embedded, fieldsOf(inner, append(outer, t)...)...)
 			}
-		case f.IsExported():
+		case f.IsExported(), f.Anonymous && inner.Kind() == reflect.Struct:
 			out = append(out, field{cmp.Or(name, f.Name), f.Type})
 		}
 	}
@@ -135,6 +142,18 @@ func fieldsOf(t reflect.Type, outer ...reflect.Type) (out []field) {
 		}
 	}
 	return out
+}
+
+// taggedName returns the name in a field's tag, or "" if there is none that encoding/json accepts.
+func taggedName(f reflect.StructField) string {
+	name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+	isInvalid := func(c rune) bool {
+		return !unicode.IsLetter(c) && !unicode.IsDigit(c) && !strings.ContainsRune("!#$%&()*+-./:;<=>?@[]^_{|}~ ", c)
+	}
+	if strings.ContainsFunc(name, isInvalid) {
+		return ""
+	}
+	return name
 }
 
 // CheckType returns an error for a struct without exported fields, which JSON would store as "{}". It does the same for
