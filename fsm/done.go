@@ -48,8 +48,8 @@ func (ch *KVChange) expires() int64 {
 // Done acknowledges one handler of one entry, with the handler's writes.
 //
 // Guard: the entry is pending, still has the handler and the same runner, every version and range
-// that was read is current, and the writes are within limits. Effect: the writes are applied and
-// the handler leaves the entry; the entry is removed with its last handler.
+// that was read is current, the conditions of Link hold, and the writes are within limits. Effect: the
+// writes are applied and the handler leaves the entry; the entry is removed with its last handler.
 type Done struct {
 	Bot     string
 	Shard   ShardKey
@@ -62,6 +62,8 @@ type Done struct {
 	// Also names further handlers that have finished the entry. That has the effect of a separate Done for each of
 	// them. Only a Done without reads and writes may have Also. See RulesDoneTogether.
 	Also []string
+	// Link needs RulesChains, unless it is zero.
+	Link Link
 }
 
 // Kind implements Command.
@@ -85,16 +87,20 @@ func (c *Done) encode(w *writer) {
 		w.string(rg.To)
 		w.uint(rg.Sum)
 	}
-	from := anyFrom(c.Ranges)
-	if len(c.Also) > 0 || from {
-		w.strings(c.Also)
+	if !c.hasOptionalEnd() {
+		return
 	}
-	if from {
-		for _, rg := range c.Ranges {
-			w.string(rg.From)
-		}
+	w.strings(c.Also)
+	for _, rg := range c.Ranges {
+		w.string(rg.From)
+	}
+	if !c.Link.IsZero() {
+		c.Link.encode(w)
 	}
 }
+
+// hasOptionalEnd reports whether the command has one of the fields that later rules have added to its encoding.
+func (c *Done) hasOptionalEnd() bool { return len(c.Also) > 0 || anyFrom(c.Ranges) || !c.Link.IsZero() }
 
 func (c *Done) decode(r *reader) {
 	c.Bot = r.string()
@@ -116,16 +122,21 @@ func (c *Done) decode(r *reader) {
 	for i := range c.Ranges {
 		c.Ranges[i].From = r.string()
 	}
-	// The optional end of the command is written only if there is an Also or a From.
-	needless := len(c.Also) == 0 && !anyFrom(c.Ranges)
-	alsoWithStore := len(c.Also) > 0 && len(c.Reads)+len(c.Ranges)+len(c.Writes) > 0
-	if needless || alsoWithStore {
+	if len(r.b) > 0 {
+		c.Link.decode(r)
+	}
+	usesStore := len(c.Reads)+len(c.Ranges)+len(c.Writes) > 0 || !c.Link.IsZero()
+	alsoWithStore := len(c.Also) > 0 && usesStore
+	if !c.hasOptionalEnd() || alsoWithStore {
 		r.fail("a record that marks several handlers as finished must name at least one handler, " +
 			"and must have no key-value reads or writes")
 	}
 }
 
 func (c *Done) apply(s *State) Result {
+	if !c.Link.IsZero() && !s.hasRules(RulesChains) {
+		return needsRules(RulesChains)
+	}
 	b, sh, e, res := s.pendingEntry(c.Bot, c.Shard, c.Pos)
 	if e == nil {
 		return res
@@ -136,11 +147,22 @@ func (c *Done) apply(s *State) Result {
 	if e.Runner != c.Runner {
 		return Result{Code: Fenced, Epoch: sh.Epoch, Msg: "another node has taken over this event"}
 	}
+	if c.Link.Claim != "" {
+		b.claimKey(c, c.Link.Claim)
+		return Result{Code: Gap, Msg: "the handler waits for its turn to write the key " + c.Link.Claim}
+	}
+	if !b.predecessorsFinished(&c.Link) {
+		b.joinClaims(c)
+		return Result{Code: Gap, Version: b.kv.rev, Msg: "an earlier commit on the same key hasn't taken effect"}
+	}
 	if res := b.kv.allowed(c.Writes); res.Code != OK {
 		return res
 	}
 	if key, ok := b.readsCurrent(c.Reads); !ok {
-		return Result{Code: Conflict, Msg: "key " + key + " has changed since it was read"}
+		return c.lose(b, key)
+	}
+	if key, ok := b.contentsCurrent(&c.Link); !ok {
+		return c.lose(b, key)
 	}
 	if prefix, ok := b.kv.unchanged(c.Ranges); !ok {
 		return Result{Code: Conflict, Msg: "keys with the prefix " + prefix + " have changed since they were listed"}
@@ -148,7 +170,16 @@ func (c *Done) apply(s *State) Result {
 	b.kv.write(c.Writes)
 	b.keepHandlers(s, sh, e, c.remaining(e.Handlers))
 	b.applyTimerWrites(s, c.Writes) // after keepHandlers: a timer's own function may set it again
+	b.forgetClaims()
 	return sh.ok()
+}
+
+func (c *Done) run() RunID { return RunID{Shard: c.Shard, Pos: c.Pos, Handler: c.Handler} }
+
+// lose refuses the command because a key has changed.
+func (c *Done) lose(b *Bot, key string) Result {
+	b.claimKey(c, key)
+	return Result{Code: Conflict, Version: b.kv.rev, Msg: "key " + key + " has changed since it was read"}
 }
 
 // acknowledges reports whether the command acknowledges a handler.

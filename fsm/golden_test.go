@@ -252,6 +252,11 @@ func TestGoldenAdditions(t *testing.T) {
 		&ReportUse{ConsumerRef: theWorker, ID: 7, Version: 2, Until: 9, Left: 300},
 		&ReportErrors{Bot: testBot, Groups: ErrorList{{ID: "a"}, {ByRelease: []ReleaseUsers{{300, DistinctOf(7), 9}}}}},
 		&Succeed{Bot: testBot, Shard: shard0, To: shard0, SID: "s2", AwaitsRepair: true},
+		&Done{Bot: testBot, Shard: shard1, Pos: 300, Handler: "log", Runner: joe, Link: Link{
+			After: []RunID{{Shard: shard0, Pos: 299, Handler: "ping"}},
+			Reads: []KVContent{{Key: "n", Sum: ContentSum(true, []byte("1"), 300)}},
+			Claim: "m",
+		}},
 	} {
 		b := Encode(300, cmd)
 		if _, back, err := Decode(b); err != nil || !reflect.DeepEqual(cmd, back) {

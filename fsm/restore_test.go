@@ -18,6 +18,7 @@ var notRestored = []skippedField{
 	{"fsm.State.changes", "", "describes the log entry being applied"},
 	{"fsm.State.refersToEntry", "", "describes the log entry being applied"},
 	{"fsm.State.copiedBytes", "", "describes the log entry being applied"},
+	{"fsm.Bot.claims", "", "is advice to proposers, on which no command's effect depends"},
 	{"fsm.journal.scratch", "", "is a buffer"},
 	{"cache.tree.buf", "", "is a buffer"},
 	{"cache.Cache.by", "", "has buffers, and options that are set before each event"},

@@ -10,7 +10,7 @@ const (
 	OK Code = iota
 	// Old answers a command that has nothing left to do, such as a repeat of Events, Done, Fail or ReleasePermit.
 	Old
-	// Gap answers Events that do not follow the committed sequence C.
+	// Gap answers Events that do not follow the committed sequence C, and a Done that has to wait for other commits.
 	Gap
 	// Fenced answers a command of an epoch that is over; Epoch is the one in force.
 	Fenced
@@ -39,7 +39,7 @@ type Result struct {
 	Code    Code
 	C       int64  // for Events and Ready: the committed sequence after the command
 	Epoch   uint64 // for shard commands: the epoch in force
-	Version uint64 // for writes: the new version, or on a conflict the current one
+	Version uint64 // for writes: the new version, or on a conflict the current one; for a Done that of the store
 	Msg     string // human-readable reason
 }
 

@@ -205,6 +205,7 @@ type Bot struct {
 	interruptions
 	journal       journal
 	kv            kv
+	claims        []*claimedRuns
 	cache         *cache.Cache
 	arrivals      arrivals
 	invited       map[discord.Snowflake]bool // guilds that have invited the bot and haven't arrived yet

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"sync/atomic"
 	"time"
 
@@ -241,12 +240,18 @@ func (x *execution) handle() (plain bool, err error) {
 				return false, out.Err
 			}
 		}
-		if len(out.Reads)+len(out.Ranges)+len(out.Writes) == 0 {
+		if len(out.Reads)+len(out.Ranges)+len(out.Writes) == 0 && out.Link.IsZero() {
 			x.queueAck()
 			out.end(true)
 			return true, nil
 		}
-		res, err := x.commit(x.doneCommand(&out))
+		res, err := x.commit(x.doneCommand(&out), out.Proposed)
+		if res.Code == fsm.Conflict || res.Code == fsm.Gap {
+			x.awaitRevision(res.Version)
+		}
+		if res.Code == fsm.Gap {
+			continue // the transaction keeps its place, and is proposed again behind its predecessor
+		}
 		out.end(err == nil && tookEffect(res))
 		if errors.Is(err, ErrTooLarge) {
 			return false, fmt.Errorf("handler %s: its writes were refused: %w", name, err)
@@ -293,7 +298,7 @@ func (x *execution) doneCommand(out *Outcome) *fsm.Done {
 	e := x.run.Entry
 	return &fsm.Done{
 		Bot: e.Bot, Shard: e.Shard, Pos: e.Pos, Handler: x.run.Handler, Runner: x.d.m.o.Self,
-		Reads: out.Reads, Ranges: out.Ranges, Writes: out.Writes,
+		Reads: out.Reads, Ranges: out.Ranges, Writes: out.Writes, Link: out.Link,
 	}
 }
 
@@ -310,42 +315,6 @@ func (o *Outcome) end(committed bool) {
 	if o.End != nil {
 		o.End(committed)
 		o.End = nil
-	}
-}
-
-// conflictBackoff waits after a conflict. The first tries wake as soon as this node applies another entry, since the
-// conflicting change may not be here yet. The random wait grows with each try, so that runs which compete for a key
-// don't collide again.
-func (x *execution) conflictBackoff(try int) error {
-	var changed <-chan struct{}
-	if try < 2 {
-		changed = x.d.m.o.Machine.Changed()
-	}
-	limit := time.NewTimer(time.Duration(1+rand.IntN(min(1<<min(try, 5), 20))) * time.Millisecond)
-	defer limit.Stop()
-	select {
-	case <-changed:
-	case <-limit.C:
-	case <-x.ctx.Done():
-		return context.Cause(x.ctx)
-	}
-	return nil
-}
-
-// commit proposes until the outcome is known.
-func (x *execution) commit(cmd fsm.Command) (fsm.Result, error) {
-	b := fsm.Encode(x.generation, cmd)
-	for {
-		// The wait isn't bounded by x.ctx, because applying this very command on this node also ends x.ctx.
-		res, err := x.d.m.submitAndWait(b)
-		if err == nil || errors.Is(err, ErrTooLarge) || errors.Is(err, errStopping) {
-			return res, err
-		}
-		select {
-		case <-time.After(x.d.m.o.Timing.Retry):
-		case <-x.ctx.Done():
-			return fsm.Result{}, context.Cause(x.ctx)
-		}
 	}
 }
 

@@ -3,11 +3,13 @@ package shard
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/botnode/botnode/discord"
@@ -68,6 +70,43 @@ func TestSlowCommitIsNoHangingHandler(t *testing.T) {
 		awaitDone(t, p)
 		if n := runs.get("quick"); n != 1 || fails(p) > 0 {
 			t.Errorf("%d runs, %d failures", n, fails(p))
+		}
+	})
+}
+
+// A link that reaches the log before its predecessor is proposed again, and its transaction doesn't end meanwhile.
+func TestEarlyLinkIsProposedAgain(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		var seen calls
+		predecessorMayEnd := make(chan struct{})
+		_, p := started(t, 0, func(d Delivery) Outcome {
+			if d.Handler == "a" {
+				<-predecessorMayEnd
+				return Outcome{Writes: []fsm.KVChange{{Key: "k", Value: []byte("a")}}}
+			}
+			seen.add("run")
+			out := Outcome{
+				Writes:   []fsm.KVChange{{Key: "k", Value: []byte("b")}},
+				Link:     fsm.Link{After: []fsm.RunID{{Shard: d.Entry.Shard, Pos: d.Entry.Pos, Handler: "a"}}},
+				Proposed: func() { seen.add("proposal") },
+				End:      func(committed bool) { seen.add(fmt.Sprint("committed: ", committed)) },
+			}
+			out.Again = func() (Outcome, bool) {
+				if seen.add("again") == 1 {
+					close(predecessorMayEnd)
+				}
+				time.Sleep(time.Millisecond) // on the virtual clock, so the predecessor commits first
+				return out, true
+			}
+			return out
+		})
+		p.do(&fsm.Rules{N: fsm.RulesChains})
+		oneEntry(p, "a", "b")
+		awaitDone(t, p)
+		synctest.Wait()
+		want := map[string]int{"run": 1, "proposal": 2, "again": 1, "committed: true": 1}
+		if !maps.Equal(seen.of, want) {
+			t.Errorf("got %v, want %v", seen.of, want)
 		}
 	})
 }

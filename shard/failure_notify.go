@@ -50,7 +50,7 @@ func (x *execution) notifyFailure(cause error, dropped bool) (acknowledged bool)
 	if !dropped || len(writes) == 0 {
 		return false
 	}
-	res, err := x.commit(x.doneCommand(&Outcome{Writes: writes}))
+	res, err := x.commit(x.doneCommand(&Outcome{Writes: writes}), nil)
 	if err != nil || !tookEffect(res) {
 		return false
 	}

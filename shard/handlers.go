@@ -64,6 +64,11 @@ type Outcome struct {
 	Reads  []fsm.KVRead
 	Ranges []fsm.KVRange
 	Writes []fsm.KVChange
+	// Link has further conditions if the commit doesn't wait for earlier ones on the same keys. If it comes before one
+	// of those, End isn't called, and Again has to return an outcome that proposes it again.
+	Link fsm.Link
+	// Proposed, if set, is called each time that the commit has got its place among this node's proposals.
+	Proposed func()
 	// Settle, if set, returns the outcome to commit instead of this one, which then has no reads or writes. It waits
 	// for other runs to commit, which doesn't count against the handler's timeout. It returns false if the handler
 	// has to run again.

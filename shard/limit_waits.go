@@ -103,7 +103,7 @@ func (s *aloneMark) set(alone bool) {
 	res, err := x.commit(&fsm.Fail{
 		Bot: e.Bot, Shard: e.Shard, Pos: e.Pos, Runner: x.d.m.o.Self, Attempts: s.attempts, Retries: e.Retries,
 		Alone: alone,
-	})
+	}, nil)
 	s.unmarked = !alone
 	if s.unmarked && err == nil && res.Code == fsm.OK {
 		s.attempts++

@@ -22,18 +22,23 @@ func decoding(done func(fsm.Result, error)) func([]byte, error) {
 }
 
 // submitAndWait proposes a command and waits for its outcome, or until the manager stops.
-func (m *Manager) submitAndWait(cmd []byte) (fsm.Result, error) {
+func (m *Manager) submitAndWait(cmd []byte) (fsm.Result, error) { return m.submitForWait(cmd)() }
+
+// submitForWait proposes a command, and returns the function that waits for its outcome, or until the manager stops.
+func (m *Manager) submitForWait(cmd []byte) (wait func() (fsm.Result, error)) {
 	var res fsm.Result
 	answered := make(chan error, 1)
 	m.submit(cmd, func(r fsm.Result, err error) {
 		res = r
 		answered <- err
 	})
-	select {
-	case err := <-answered:
-		return res, err
-	case <-m.ctx.Done():
-		return fsm.Result{}, errStopping
+	return func() (fsm.Result, error) {
+		select {
+		case err := <-answered:
+			return res, err
+		case <-m.ctx.Done():
+			return fsm.Result{}, errStopping
+		}
 	}
 }
 

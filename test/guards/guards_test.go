@@ -43,6 +43,7 @@ func (g *guard) pattern() string {
 // table is all guards, in the order in which they are shown.
 func table() []guard {
 	return slices.Concat(stateGuards(), shardGuards(), storeGuards(), restoreGuards(), securityGuards(), discordGuards(),
+		chainGuards(),
 		proxyGuards(), workerGuards(), conversationGuards(), batchingGuards(), laterGuards(), modelGuards(),
 		connectionGuards(), interruptionGuards(), uptimeGuards())
 }

@@ -127,6 +127,33 @@ func storeGuards() []guard {
 	}
 }
 
+// chainGuards are those of commits that are proposed before their predecessors are applied.
+func chainGuards() []guard {
+	return []guard{
+		{
+			name: "chain/content", protects: "A link doesn't commit unless its keys hold what it has read.",
+			file: "fsm/kvchain.go",
+			cut:  "if ContentSum(exists, item.Value, item.Expires) != read.Sum {",
+			with: "if ContentSum(exists, item.Value, item.Expires) != read.Sum && read.Key == \"\" {",
+			test: "TestLinksOfAChain",
+		},
+		{
+			name: "chain/order", protects: "A link doesn't commit before its predecessor.",
+			file: "fsm/done.go",
+			cut:  "if !b.predecessorsFinished(&c.Link) {",
+			with: "if false {",
+			test: "TestLinksOfAChain",
+		},
+		{
+			name: "chain/turns", protects: "One node's chain doesn't keep another node from committing.",
+			file: "internal/author/drafts/claims.go",
+			cut:  "if d.now().Before(wait.until) {",
+			with: "if false {",
+			test: "TestChainStarvesNoOtherNode",
+		},
+	}
+}
+
 // restoreGuards are those of what replaces or compares a whole state.
 func restoreGuards() []guard {
 	return []guard{

@@ -10,7 +10,7 @@ import (
 // maxRecomputes bounds how often a transaction's updates are recomputed before its handler runs again.
 const maxRecomputes = 100
 
-// settle waits until the transactions that must commit before t have done so, and returns the outcome that t commits.
+// settle waits until t can follow the transactions that must commit before it, and returns the outcome that t commits.
 // It returns false if the handler has to run again.
 func (t *Txn) settle(ctx context.Context) (shard.Outcome, bool) {
 	stop := t.startDelayTimer(ctx)
@@ -18,12 +18,19 @@ func (t *Txn) settle(ctx context.Context) (shard.Outcome, bool) {
 	var wait longWait
 	defer wait.end()
 	for tries := 0; ; {
+		keyToClaim, err := t.awaitClaims(ctx)
+		if err != nil {
+			t.withdraw()
+			return shard.Outcome{Err: err}, true
+		}
+		if keyToClaim != "" {
+			return t.claimOutcome(keyToClaim), true
+		}
 		changed := t.d.changed()
 		out, first, ok := t.prepareCommit() // first is a transaction that t has to wait for
 		if ok {
 			return out, true
 		}
-		var err error
 		if first != nil {
 			wait.begin(t, t.awaitedCommit)
 			err = t.d.await(ctx, first, changed, wait.overdue)
@@ -71,10 +78,16 @@ func (t *Txn) prepareCommit() (out shard.Outcome, first *predecessor, ok bool) {
 		return out, nil, false
 	}
 	t.awaits = d.blocker(t)
+	isBehindRefusal := t.awaits != nil && t.awaits.txn.isBroken
+	if t.mayChain() && !isBehindRefusal {
+		t.letOthersRecompute() // they can follow t in its chain
+	}
 	if t.awaits != nil {
+		t.awaits.txn.markAwaited()
 		return out, t.awaits, false
 	}
-	out = shard.Outcome{Again: t.afterConflict, End: t.end}
+	out = shard.Outcome{Again: t.afterConflict, End: t.end, Proposed: t.markProposed}
+	out.Link.After = t.unfinishedPredecessors()
 	withLowerBounds := len(t.ranges) > 0 && d.rules() >= fsm.RulesRanges
 	d.state(func(b *fsm.Bot) {
 		out.Ranges = t.rangeChecksums(b, withLowerBounds)
@@ -82,6 +95,10 @@ func (t *Txn) prepareCommit() (out shard.Outcome, first *predecessor, ok bool) {
 		for _, key := range t.keys() {
 			was, depends := t.readOf(key)
 			if !depends {
+				continue
+			}
+			if content, isDraft := t.expectedContent(key); isDraft {
+				out.Link.Reads = append(out.Link.Reads, content)
 				continue
 			}
 			it, version := itemOf(b, key)
@@ -103,11 +120,14 @@ func (t *Txn) prepareCommit() (out shard.Outcome, first *predecessor, ok bool) {
 	return out, nil, true
 }
 
-// afterConflict rebuilds the outcome after a conflict at the commit.
+// afterConflict rebuilds the outcome after the state has refused the commit. A link that has only come too early is
+// still queued.
 func (t *Txn) afterConflict() (shard.Outcome, bool) {
 	t.d.mu.Lock()
 	defer t.d.mu.Unlock()
-	if !t.readsValid() {
+	if t.queued {
+		t.markBroken()
+	} else if !t.readsValid() {
 		return shard.Outcome{Settle: t.rerun, End: t.end}, true
 	}
 	return t.outcome(), true

@@ -58,6 +58,13 @@ func shareAKey(t *testing.T, lanes int, cost time.Duration) {
 	}
 	all.Wait()
 	events := nodes * lanes * eventsPerLane
+	var proposals int64
+	for _, s := range stages {
+		proposals += s.proposals.Load()
+	}
+	if proposalsPerEvent := float64(proposals) / float64(events); proposalsPerEvent > 6 {
+		t.Errorf("each event's commit was proposed %.1f times", proposalsPerEvent)
+	}
 	if callsPerEvent := float64(calls.Load()) / float64(events); callsPerEvent > 4 {
 		t.Errorf("the function was called %.1f times for each event", callsPerEvent)
 	}

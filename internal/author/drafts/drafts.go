@@ -45,6 +45,8 @@ type Drafts struct {
 	// rangeTxns are the transactions that have read a range or deleted a prefix. When a queue is created for a key in
 	// that range or under that prefix, they join it.
 	rangeTxns []*Txn
+	// claimWaits has the claims of other nodes for which a transaction has waited.
+	claimWaits map[fsm.KeyClaim]*claimWait
 }
 
 // Node is what the drafts read of their node.
@@ -249,19 +251,6 @@ func (d *Drafts) hasDependents(t *Txn) bool {
 	return false
 }
 
-// blocker returns a transaction that has to commit before t, or nil.
-func (d *Drafts) blocker(t *Txn) *predecessor {
-	for key := range t.queues {
-		q := d.queues[key]
-		for _, s := range slices.Backward(q.items[:q.index(t)]) {
-			if conflicting(s.txn, t, key) {
-				return &predecessor{txn: s.txn, key: key, left: s.txn.left}
-			}
-		}
-	}
-	return nil
-}
-
 // drop takes a transaction out of the order, along with the transactions that have read its writes.
 func (d *Drafts) drop(t *Txn) { d.refresh(d.remove(t)...) }
 
@@ -271,6 +260,7 @@ func (d *Drafts) remove(t *Txn) (keys []string) {
 		return nil
 	}
 	t.queued = false
+	t.after = nil // or the newest link would keep its whole chain in memory
 	close(t.left)
 	d.rangeTxns = slices.DeleteFunc(d.rangeTxns, func(other *Txn) bool { return other == t })
 	for key := range t.queues {

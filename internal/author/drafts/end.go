@@ -55,14 +55,17 @@ type predecessor struct {
 	// left is txn.left as it was when txn was found. It is copied because txn may be enqueued again before the wait
 	// begins, behind the waiter. With the new channel, the two would wait for each other.
 	left <-chan struct{}
+
+	chains        bool // the waiter may be proposed as soon as txn is
+	proposalsSeen int  // txn's proposals before the waiter's last one
 }
 
 // isInPlace reports whether a predecessor still has the position in which it was found. p may be nil.
 func (p *predecessor) isInPlace() bool { return p != nil && p.txn.queued && p.txn.left == p.left }
 
-// await waits until first commits or leaves the order. If first has committed already, it also returns at the next
-// change of the state. It drops first from the order if first's handler has blocked others for too long, or if the wait
-// is overdue.
+// await waits until first commits or leaves the order, or is proposed if the two form a chain. If first has committed
+// already, it also returns at the next change of the state. It drops first from the order if first's handler has
+// blocked others for too long, or if the wait is overdue.
 func (d *Drafts) await(ctx context.Context, first *predecessor, changed, overdue <-chan struct{}) error {
 	t := first.txn
 	d.mu.Lock()
@@ -75,9 +78,11 @@ func (d *Drafts) await(ctx context.Context, first *predecessor, changed, overdue
 		defer timer.Stop()
 		limit = timer.C
 	}
+	proposed := first.proposed()
 	d.mu.Unlock()
 	select {
 	case <-first.left:
+	case <-proposed:
 	case <-changed:
 	case <-limit:
 		d.mu.Lock()

@@ -72,7 +72,7 @@ func TestHandlerIsPendingAgainAfterItsCommit(t *testing.T) {
 // A transaction that waits for this node to apply a commit runs again when a restore undoes that commit.
 func TestRestoreEndsTheWaitForACommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := newLedger(t)
+		l := ledgerUnder(t, fsm.RulesChains-1) // a link wouldn't wait
 		_, first := l.increment(l.entry())
 		mustSettle(t, first).End(true)
 		_, second := l.increment(l.entry())

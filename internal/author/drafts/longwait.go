@@ -82,11 +82,11 @@ func (t *Txn) state() string {
 	return "committing"
 }
 
-// awaitedRerun describes a handler that is running alone with one of t's keys: see claimKeys.
+// awaitedRerun describes a handler that is running alone with one of t's keys: see reserveKeys.
 func (t *Txn) awaitedRerun() *Wait {
 	for _, key := range t.keys() {
 		if other, held := t.d.reruns.owners[key]; held && other != t.id() {
-			return &Wait{Key: key, Handler: other.handler, Pos: other.pos, State: "running again after conflicts"}
+			return &Wait{Key: key, Handler: other.Handler, Pos: other.Pos, State: "running again after conflicts"}
 		}
 	}
 	return nil

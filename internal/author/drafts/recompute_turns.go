@@ -10,7 +10,8 @@ import (
 // A commit of another node makes all of this node's updates of a key stale. If they were all recomputed at once, that
 // node's next commit would make them stale again, and the work for each commit would grow with the backlog. So stale
 // transactions take turns. One begins, and each that commits lets two more begin. Thus only as many recomputations can
-// be wasted as there have been commits.
+// be wasted as there have been commits. Where commits form chains, a transaction passes its turn to the next one as
+// soon as it is queued again, unless its chain is known to be refused.
 
 // longestTurnPause is how long transactions wait for their turn while no turn ends. The holders may be waiting for a
 // slow handler, or their update's function may hang.

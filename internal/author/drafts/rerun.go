@@ -12,16 +12,9 @@ import (
 // several requests, and keep invalidating each other. Such handlers then run one at a time. The drafts' mutex guards
 // it.
 type reruns struct {
-	conflicts map[txnID]conflictRecord
-	owners    map[string]txnID // the transaction that holds each key, among those that run one at a time
-	freed     chan struct{}    // closed and replaced when keys are free again
-}
-
-// txnID identifies a handler and an event, across all runs.
-type txnID struct {
-	shard   fsm.ShardKey
-	pos     uint64
-	handler string
+	conflicts map[fsm.RunID]conflictRecord
+	owners    map[string]fsm.RunID // the transaction that holds each key, among those that run one at a time
+	freed     chan struct{}        // closed and replaced when keys are free again
 }
 
 type conflictRecord struct {
@@ -32,10 +25,15 @@ type conflictRecord struct {
 }
 
 func newReruns() reruns {
-	return reruns{conflicts: make(map[txnID]conflictRecord), owners: make(map[string]txnID), freed: make(chan struct{})}
+	return reruns{
+		conflicts: make(map[fsm.RunID]conflictRecord), owners: make(map[string]fsm.RunID), freed: make(chan struct{}),
+	}
 }
 
-func (r *runState) id() txnID { return txnID{r.entry.Shard, r.entry.Pos, r.handler} }
+// id identifies the handler and the event, across all runs.
+func (r *runState) id() fsm.RunID {
+	return fsm.RunID{Shard: r.entry.Shard, Pos: r.entry.Pos, Handler: r.handler}
+}
 
 // awaitRerun records a discarded run, and waits until the transaction's handler may run again.
 func (d *Drafts) awaitRerun(ctx context.Context, t *Txn) error {
@@ -49,7 +47,7 @@ func (d *Drafts) awaitRerun(ctx context.Context, t *Txn) error {
 	defer long.end()
 	for {
 		d.mu.Lock()
-		wait := d.claimKeys(t)
+		wait := d.reserveKeys(t)
 		freed := d.reruns.freed
 		d.mu.Unlock()
 		if wait <= 0 {
@@ -98,9 +96,9 @@ func (t *Txn) changedKey() (first string) {
 	return first
 }
 
-// claimKeys reserves a transaction's keys for its next run, if the handler has to run alone. It takes all keys or none.
-// If another transaction holds one of them, claimKeys returns the longest time to wait.
-func (d *Drafts) claimKeys(t *Txn) (wait time.Duration) {
+// reserveKeys reserves a transaction's keys for its next run, if the handler has to run alone. It takes all keys or
+// none. If another transaction holds one of them, reserveKeys returns the longest time to wait.
+func (d *Drafts) reserveKeys(t *Txn) (wait time.Duration) {
 	q := &d.reruns
 	now := d.now()
 	id := t.id()
@@ -138,9 +136,14 @@ func (d *Drafts) release(t *Txn) {
 			delete(q.conflicts, id)
 		}
 	}
+	q.freeKeys(t.id())
+}
+
+// freeKeys frees the keys that a handler has reserved, and those of handlers whose conflicts are forgotten.
+func (q *reruns) freeKeys(finished fsm.RunID) {
 	freed := false
 	for key, id := range q.owners {
-		if _, tracked := q.conflicts[id]; !tracked {
+		if _, tracked := q.conflicts[id]; !tracked || id == finished {
 			delete(q.owners, key)
 			freed = true
 		}

@@ -19,5 +19,6 @@ func (d *Drafts) forgetRestored() (generation uint64) {
 	}
 	close(d.reruns.freed)
 	d.reruns = newReruns()
+	d.claimWaits = nil
 	return generation
 }

@@ -39,6 +39,7 @@ func update[T any](kv *Txn, key string, f func(*T) error) (last T, err error) {
 // commits that take their time. It is for a bubble of synctest.
 type stage struct {
 	*ledger
+	node     fsm.NodeRef
 	own      *Drafts      // of the node
 	here     *fsm.Machine // the node's, which may be behind
 	handlers map[string]handler
@@ -47,6 +48,11 @@ type stage struct {
 	requests        atomic.Int64
 	proposals       atomic.Int64
 	conflicts       atomic.Int64 // at the commit or before it, after requests
+	tooEarly        atomic.Int64 // links that have reached the log before their predecessors
+	loseEvery       int64        // if not 0, one of so many proposals is lost, and made again later
+
+	proposing    sync.Mutex    // guards lastProposal
+	lastProposal chan struct{} // closed when the node's newest proposal is applied
 }
 
 func newStage(t *testing.T, handlers map[string]handler) *stage {
@@ -58,6 +64,11 @@ func newStage(t *testing.T, handlers map[string]handler) *stage {
 // stageOn returns a further node that uses a store, behind by up to a time.
 func stageOn(l *ledger, lag time.Duration, handlers map[string]handler) *stage {
 	s := &stage{ledger: l, own: l.drafts, here: l.m, handlers: handlers, request: 100 * time.Millisecond, commit: 3 * time.Millisecond}
+	s.node = fsm.NodeRef{ID: "joe", Inc: 1}
+	if l.stages++; l.stages > 1 {
+		s.node.ID = fmt.Sprint("node", l.stages)
+		l.apply(&fsm.Up{Node: s.node})
+	}
 	if lag > 0 {
 		s.here = l.follow(lag)
 		s.own = draftsOn(s.here)
@@ -67,11 +78,19 @@ func stageOn(l *ledger, lag time.Duration, handlers map[string]handler) *stage {
 
 // arrive waits until the node has an entry.
 func (s *stage) arrive(e *fsm.Entry) {
+	s.await(func(b *fsm.Bot) bool {
+		_, there := b.Entry(e.Shard, e.Pos)
+		return there
+	})
+}
+
+// await waits until the node's state meets a condition.
+func (s *stage) await(condition func(*fsm.Bot) bool) {
 	for there := false; !there; {
 		changed := s.here.Changed()
 		s.here.View(func(_ uint64, st *fsm.State) {
 			if b := st.Bot("default"); b != nil {
-				_, there = b.Entry(e.Shard, e.Pos)
+				there = condition(b)
 			}
 		})
 		if !there {
@@ -144,7 +163,7 @@ var errDropped = errors.New("the entry is gone")
 
 // handle has a handler deal with an event of its own. It returns the handler's error.
 func (s *stage) handle(handler string) error {
-	e := s.entry()
+	e := s.entryAt(s.node)
 	s.arrive(e)
 	var out shard.Outcome
 	for range 200 {
@@ -163,9 +182,12 @@ func (s *stage) handle(handler string) error {
 				continue
 			}
 		}
-		s.proposals.Add(1)
-		time.Sleep(s.commit)
-		res := s.done(e, out)
+		res := s.propose(e, out)
+		s.await(func(b *fsm.Bot) bool { return b.KVRev() >= res.Version })
+		if res.Code == fsm.Gap {
+			s.tooEarly.Add(int64(min(1, len(out.Link.After))))
+			continue
+		}
 		if out.End != nil {
 			out.End(res.Code == fsm.OK)
 		}
@@ -180,6 +202,31 @@ func (s *stage) handle(handler string) error {
 		}
 	}
 	return errors.New("too many conflicts")
+}
+
+// propose commits an outcome after the node's earlier proposals, as a proposer does.
+func (s *stage) propose(e *fsm.Entry, out shard.Outcome) fsm.Result {
+	proposed := func() {
+		if out.Proposed != nil {
+			out.Proposed()
+		}
+	}
+	if n := s.proposals.Add(1); s.loseEvery > 0 && n%s.loseEvery == 0 {
+		proposed()
+		time.Sleep(3 * s.commit)
+	}
+	applied := make(chan struct{})
+	defer close(applied)
+	s.proposing.Lock()
+	previous := s.lastProposal
+	s.lastProposal = applied
+	s.proposing.Unlock()
+	proposed()
+	time.Sleep(s.commit)
+	if previous != nil {
+		<-previous
+	}
+	return s.done(e, out)
 }
 
 // crowd has n handlers of a name run at once.

@@ -13,6 +13,7 @@ type position struct {
 	queued     bool
 	committing bool // its commit is in flight
 	committed  bool
+	isAwaited  bool // see markAwaited
 	seq        uint64
 	since      time.Time
 	left       chan struct{}       // closed when the transaction leaves, or is committed
@@ -22,6 +23,7 @@ type position struct {
 	// retries is the entry's count of retries at the start of the commit. When an operator retries a dead letter, the
 	// handler becomes pending again for the same entry, and only this count shows the difference.
 	retries uint32
+	chainState
 }
 
 // rank is the sort key of queues. A committing transaction can no longer wait for others, so it comes first.
@@ -162,6 +164,7 @@ type Txn struct {
 	locks        map[string]*keyLock // the locks that it holds
 	lockTimedOut bool                // after a timeout, it waits for no other lock
 	turn         turn
+	claimState
 	writeSet
 }
 
@@ -184,9 +187,9 @@ func newTxn(d *Drafts, r runState) *Txn {
 }
 
 // put sets a key of a map, and makes the map on first use. That saves allocations: most handlers never use the store.
-func put[V any](m *map[string]V, key string, v V) {
+func put[K comparable, V any](m *map[K]V, key K, v V) {
 	if *m == nil {
-		*m = make(map[string]V)
+		*m = make(map[K]V)
 	}
 	(*m)[key] = v
 }

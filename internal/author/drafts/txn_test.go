@@ -28,6 +28,7 @@ type ledger struct {
 	entries [][]byte      // of the log
 	history []fsm.Command // those that wrote to the store
 	lagging []*lagging
+	stages  int
 }
 
 // lagging is a node that applies the log later than others.
@@ -41,7 +42,7 @@ type lagging struct {
 func (l *ledger) follow(lag time.Duration) *fsm.Machine {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	f := &lagging{m: fsm.NewMachine(), entries: make(chan []byte, 1<<12), done: make(chan struct{})}
+	f := &lagging{m: fsm.NewMachine(), entries: make(chan []byte, 1<<15), done: make(chan struct{})}
 	for _, e := range l.entries {
 		f.entries <- e
 	}
@@ -134,6 +135,27 @@ func (l *ledger) write(ch fsm.KVChange) {
 func (l *ledger) entry() *fsm.Entry {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	return l.tick()
+}
+
+// entryAt is entry for a node, which gets the shard for that.
+func (l *ledger) entryAt(node fsm.NodeRef) *fsm.Entry {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var sh fsm.Shard
+	l.m.View(func(_ uint64, s *fsm.State) { sh, _ = s.Bot("default").Shard(fsm.ShardKey{Layout: 1}) })
+	if sh.Owner != node {
+		l.do(&fsm.Grant{Bot: "default", Shard: sh.Key, Epoch: sh.Epoch, From: sh.Owner, To: node})
+	}
+	e := l.tick()
+	if e.Runner != node {
+		l.t.Errorf("entry %d is run by %v, and not by %v", e.Pos, e.Runner, node)
+	}
+	return e
+}
+
+// tick is entry for who holds mu.
+func (l *ledger) tick() *fsm.Entry {
 	l.do(&fsm.Tick{Bot: "default", Name: "h", Due: int64(l.index + 1)})
 	l.do(&fsm.Tick{Bot: "default", Name: "h", Due: int64(l.index + 1)})
 	return l.newest()
@@ -176,6 +198,7 @@ func (l *ledger) settle(e *fsm.Entry, out shard.Outcome) fsm.Code {
 func (l *ledger) done(e *fsm.Entry, out shard.Outcome) fsm.Result {
 	return l.apply(&fsm.Done{
 		Bot: "default", Shard: e.Shard, Pos: e.Pos, Handler: "h", Runner: e.Runner, Reads: out.Reads, Ranges: out.Ranges, Writes: out.Writes,
+		Link: out.Link,
 	})
 }
 
