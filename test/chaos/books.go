@@ -83,6 +83,9 @@ func (b *books) write(ctx context.Context) {
 		if b.r.o.isOrder(n) {
 			text += " order"
 		}
+		if b.r.o.wantsTickets(n) {
+			text += " ticket"
+		}
 		if b.r.o.isPaidAtMostOnce(n) {
 			text += " once"
 		}

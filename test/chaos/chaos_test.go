@@ -307,7 +307,7 @@ func total(t *testing.T, all []*result) *result {
 			{&sum.skipped, &res.skipped}, {&sum.messages, &res.messages}, {&sum.withheld, &res.withheld}, {&sum.hidden, &res.hidden},
 			{&sum.blamed, &res.blamed}, {&sum.identifies, &res.identifies}, {&sum.resumes, &res.resumes}, {&sum.digests, &res.digests},
 			{&sum.undone, &res.undone}, {&sum.orders, &res.orders}, {&sum.calls, &res.calls},
-			{&sum.commands, &res.commands}, {&sum.expired, &res.expired},
+			{&sum.commands, &res.commands}, {&sum.expired, &res.expired}, {&sum.tickets, &res.tickets},
 			{&sum.processes, &res.processes}, {&sum.listeners, &res.listeners},
 			{&sum.interrupted, &res.interrupted}, {&sum.neverBegun, &res.neverBegun}, {&sum.notices, &res.notices},
 			{&sum.compared, &res.compared}, {&sum.epochs, &res.epochs}, {&sum.ops, &res.ops}, {&sum.unknown, &res.unknown}, {&sum.packets, &res.packets},

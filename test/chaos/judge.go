@@ -40,6 +40,7 @@ type result struct {
 	blamed     int // entries whose fourth runner was killed, retried as an operator does
 	orders     int // orders that have committed
 	calls      int // of the paid service
+	tickets    int // drawn from the contested key
 	commands   int // commands that were acknowledged
 	expired    int // commands for handlers in Go that Discord has delivered, and that weren't acknowledged
 	processes  int // of the worker
@@ -120,6 +121,7 @@ func (r *run) judge(ctx context.Context) {
 		r.store(ctx, n, want)
 	}
 	r.judgeOrders(ctx, fates)
+	r.judgeTickets(ctx, fates)
 	if r.worker != nil {
 		r.commands.judge(r.worker.judge(ctx, fates))
 		r.worker.judgeCount(ctx)
@@ -228,7 +230,7 @@ func (r *run) store(ctx context.Context, n *node, want *tally.Want) {
 	items = slices.DeleteFunc(items, func(it api.KVItem) bool {
 		judgedElsewhere := []string{
 			historyPrefix, clockPrefix, markPrefix, orderPrefix, commandPrefix, "botnode/timer/distant/", ballastKey,
-			testbot.BeganPrefix,
+			testbot.BeganPrefix, testbot.TicketPrefix,
 		}
 		return slices.ContainsFunc(judgedElsewhere, func(prefix string) bool {
 			return strings.HasPrefix(it.Key, prefix)
@@ -396,7 +398,7 @@ func (r *run) alone(x record) bool {
 func (res *result) String() string {
 	return fmt.Sprintf("%v: faults %v, %d left out; actions %v; %d messages, %d withheld by Discord, "+
 		"%d undone by restores, answers hidden by their nonce %d, retried dead letters %d; "+
-		"%d orders with %d paid calls; %d commands, %d expired; "+
+		"%d orders with %d paid calls; %d tickets; %d commands, %d expired; "+
 		"%d processes of the worker with %d runs of listeners; "+
 		"%d runs interrupted for good, %d jobs lost before they began, %d notices; "+
 		"IDENTIFYs %d, RESUMEs %d; digests %d, compared at %d indexes; owners of %d epochs; "+
@@ -404,7 +406,7 @@ func (res *result) String() string {
 		"%d packets lost; silent with a majority for %v at most; healed in %v; %d violations",
 		res.length, res.faults, res.skipped, res.actions, res.messages, res.withheld,
 		res.undone, res.hidden, res.blamed,
-		res.orders, res.calls, res.commands, res.expired, res.processes, res.listeners,
+		res.orders, res.calls, res.tickets, res.commands, res.expired, res.processes, res.listeners,
 		res.interrupted, res.neverBegun, res.notices,
 		res.identifies, res.resumes, res.digests, res.compared, res.epochs, res.ops, res.unknown, res.packets,
 		res.silent.Round(time.Millisecond), res.heal.Round(time.Millisecond), len(res.violations))

@@ -27,6 +27,7 @@ var searchedGuards = []searchedGuard{
 	{"later/step-names", "", 10, `its receipt is shown 0 times`},
 	{"later/step-answer", "", 100, `/draw \d+ .*(answer is shown|0 follow-ups|0 answers)`},
 	{"expiry/refused", "", 20, `began .* after its user's action`},
+	{"chain/content", "-chaos.kinds kill,net", 50, `have the same number|tickets are drawn, and counted as`},
 	{"restore/drafts", "-chaos.kinds op-restore-idle -chaos.overlap 0 -chaos.time 15s", 400, `not everything is handled`},
 	{"files/hold-request", "", 200, `started without|the file lacks it`},
 	{"workers/last-ack", "", 100, `has begun twice`},

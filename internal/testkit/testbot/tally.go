@@ -45,7 +45,7 @@ func (m message) after(prefix string) (string, bool) {
 // Tally counts the same messages in every way that the replicated store has, fails on command, and ends its process
 // between an effect and its acknowledgement. A message is "!tally N WORDS": each word asks for something beside the
 // counting. With TALLYBOT_CLOCK it also has what a wrong clock would damage, and with TALLYBOT_PAYMENTS steps, slow
-// handlers and announcements. TALLYBOT_COMMANDS gives it slash commands.
+// handlers, announcements and a contested key. TALLYBOT_COMMANDS gives it slash commands.
 var Tally = Bot{"tally", func(p *Process) *botnode.Bot {
 	b := botnode.New()
 	// Nothing here is meant to become a dead letter. So a handler gets many retries, for when it loses a race for its
@@ -73,6 +73,9 @@ var Tally = Bot{"tally", func(p *Process) *botnode.Bot {
 	}
 	if url := p.Getenv(PaymentsURL); url != "" {
 		on("order", "order", newPayments(p, url).order)
+		for _, name := range TicketHandlers {
+			on(name, "ticket", func(c *botnode.Context, m message) error { return drawTicket(c, m, name) })
+		}
 	}
 	if p.Getenv(HasCommands) != "" {
 		addCommands(b, patience)
