@@ -51,11 +51,23 @@ func build(ctx context.Context, dir, pkg string) (string, error) {
 	return bin, prepare(ctx, dir, "go", "build", "-o", bin, pkg)
 }
 
-// buildLastRelease builds the stock binary of the last release from git's history. testproc.Older won't do, since it
-// turns optimizations off.
+// buildLastRelease builds the stock binary of the last release.
 func buildLastRelease(ctx context.Context) (string, error) {
+	return buildInLastRelease(ctx, "./cmd/botnode")
+}
+
+// buildBotOfLastRelease builds this checkout's test/bench/bot with the framework of the last release.
+func buildBotOfLastRelease(ctx context.Context) (string, error) {
+	return buildInLastRelease(ctx, "./test/bench/bot")
+}
+
+// buildInLastRelease builds a program in the last release from git's history, with this checkout's test/bench/bot.
+// testproc.Older won't do, since it turns optimizations off.
+func buildInLastRelease(ctx context.Context, pkg string) (string, error) {
 	dir := filepath.Join(scratch, testproc.LastRelease)
 	// With -trimpath the build cache serves the next run too, whose folder has another name.
-	const script = `mkdir -p "$1" && git archive "$0" | tar -xC "$1" && go -C "$1" build -trimpath ./cmd/botnode`
-	return filepath.Join(dir, "botnode"), prepare(ctx, ".", "sh", "-c", script, testproc.LastRelease, dir)
+	const script = `mkdir -p "$1" && git archive "$0" | tar -xC "$1" && cp test/bench/bot/*.go "$1/test/bench/bot" &&
+		go -C "$1" build -trimpath "$2"`
+	bin := filepath.Join(dir, filepath.Base(pkg))
+	return bin, prepare(ctx, ".", "sh", "-c", script, testproc.LastRelease, dir, pkg)
 }

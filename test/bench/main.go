@@ -30,7 +30,7 @@ func main() { os.Exit(run()) }
 // goalParts make the tables of goals, and otherParts are the rest of what can be measured.
 var (
 	goalParts = "ordinary,handlers,slow,silence,kill,restart,worker-stops,worker-cpu,worker-failover," +
-		testParts()
+		"one-key,own-keys," + testParts()
 	otherParts = "rates,scale,renewal,cycles,firehose,kv,timers,memory,sizes,arrival,cache,snapshot,proxy"
 )
 
@@ -96,8 +96,18 @@ type part struct {
 	run  func() error
 }
 
+// results are the tables that the parts fill.
+type results struct {
+	goals   goals
+	keys    keyGoals
+	workers workerGoals
+	tests   testGoals
+	table   table
+}
+
 // parts returns those that were asked for.
-func (o options) parts(ctx context.Context, g *goals, w *workerGoals, tests *testGoals, t *table) []part {
+func (o options) parts(ctx context.Context, r *results) []part {
+	g, w, t := &r.goals, &r.workers, &r.table
 	all := []part{
 		{"ordinary", func() error { return g.ordinary(ctx, o.span) }},
 		{"slow", func() error { return g.slow(ctx, o.span) }},
@@ -108,6 +118,8 @@ func (o options) parts(ctx context.Context, g *goals, w *workerGoals, tests *tes
 		{"worker-stops", func() error { return workerStops(ctx, t) }},
 		{"worker-cpu", func() error { return w.cpu(ctx, o.span) }},
 		{"worker-failover", func() error { return w.failover(ctx) }},
+		{"one-key", func() error { return r.keys.contested(ctx, o.span) }},
+		{"own-keys", func() error { return r.keys.uncontested(ctx, o.span) }},
 		{"rates", func() error { return rates(ctx, o.sides, o.traffic, o.span) }},
 		{"scale", func() error { return scale(ctx, t, o.sides, o.traffic[0], o.span) }},
 		{"renewal", func() error { return renewal(ctx, t, o.sides, o.traffic[0], o.span) }},
@@ -125,7 +137,7 @@ func (o options) parts(ctx context.Context, g *goals, w *workerGoals, tests *tes
 		{"proxy", func() error { return proxyREST(ctx, t, stockBinary, o.beside) }},
 	}
 	for _, m := range measuringTests {
-		all = append(all, part{m.part, func() error { return tests.measure(ctx, m) }})
+		all = append(all, part{m.part, func() error { return r.tests.measure(ctx, m) }})
 	}
 	return slices.DeleteFunc(all, func(p part) bool { return !named(o.only, p.name) })
 }
@@ -144,11 +156,8 @@ func run() (code int) {
 	defer stop()
 
 	fmt.Fprintf(os.Stderr, "%s, %d CPUs, %s\n", runtime.Version(), runtime.NumCPU(), runtime.GOARCH)
-	g := &goals{sides: map[string]*figures{}}
-	w := &workerGoals{}
-	tests := &testGoals{}
-	t := &table{}
-	for _, p := range o.parts(ctx, g, w, tests, t) {
+	r := &results{goals: goals{sides: map[string]*figures{}}}
+	for _, p := range o.parts(ctx, r) {
 		begun := time.Now()
 		fmt.Fprintln(os.Stderr, p.name)
 		switch err := p.run(); {
@@ -163,9 +172,10 @@ func run() (code int) {
 			break
 		}
 	}
-	g.print(os.Stdout)
-	w.print(os.Stdout)
-	tests.print(os.Stdout)
-	t.print(os.Stdout)
+	r.goals.print(os.Stdout)
+	r.keys.print(os.Stdout)
+	r.workers.print(os.Stdout)
+	r.tests.print(os.Stdout)
+	r.table.print(os.Stdout)
 	return code
 }

@@ -5,6 +5,7 @@
 //	write    one write of 100 bytes for each message
 //	read     100 reads for each message, each of a key that is there
 //	timers   sets timers
+//	counters commands that count with one key
 package main
 
 import (
@@ -44,6 +45,8 @@ func newBot(handlers, work string) (*botnode.Bot, error) {
 		return ordinary(further), nil
 	case "timers":
 		return timers(), nil
+	case "counters":
+		return counters(), nil
 	case "raw":
 		botnode.OnRaw(b, "bench", "MESSAGE_CREATE", lookRaw)
 	case "write":
@@ -51,7 +54,7 @@ func newBot(handlers, work string) (*botnode.Bot, error) {
 	case "read":
 		botnode.On(b, "bench", read)
 	default:
-		return nil, fmt.Errorf("BENCH_WORK: %q is not raw, write, read, timers or empty", work)
+		return nil, fmt.Errorf("BENCH_WORK: %q is not raw, write, read, timers, counters or empty", work)
 	}
 	return b, nil
 }
