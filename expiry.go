@@ -39,6 +39,17 @@ func deadlineOutcome(err error) shard.Outcome {
 	return shard.Outcome{Err: err, Postpone: askAgainAfter}
 }
 
+// outcomeWithoutRun is deadlineOutcome, unless the interaction has expired because its handler has crashed a process.
+// That is a failure, of which the owner has to hear.
+func outcomeWithoutRun(err error, crashes shard.CrashGate) shard.Outcome {
+	if crashes != nil && errors.Is(err, errExpired) {
+		if crash := crashes.BeforeRerun(0); crash != nil {
+			return shard.Outcome{Err: crash}
+		}
+	}
+	return deadlineOutcome(err)
+}
+
 // checkDeadlineBeforeRun returns nil if the handler may be called for the event.
 func (c *Context) checkDeadlineBeforeRun(h *handler) error {
 	if c.entry.Type != discord.EventInteractionCreate || h.anyAge {

@@ -285,7 +285,7 @@ func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 		c.surviveDeletedDeferral(h)
 		if isFirstRun {
 			if err := c.checkDeadlineBeforeRun(h); err != nil {
-				return deadlineOutcome(err)
+				return outcomeWithoutRun(err, d.Crashes)
 			}
 		}
 		c.planDeferral(h, d.Gate)

@@ -26,8 +26,8 @@ type searchedGuard struct {
 var searchedGuards = []searchedGuard{
 	{"later/step-names", "", 10, `its receipt is shown 0 times`},
 	{"later/step-answer", "", 100, `/draw \d+ .*(answer is shown|0 follow-ups|0 answers)`},
-	{"expiry/refused", "", 20, `began .* after its user's action`},
 	{"chain/content", "-chaos.kinds kill,net", 50, `have the same number|tickets are drawn, and counted as`},
+	{"expiry/refused", "-chaos.kinds net-all,dc-outage,kill-all", 20, `began .* after its user's action`},
 	{"restore/drafts", "-chaos.kinds op-restore-idle -chaos.overlap 0 -chaos.time 15s", 400, `not everything is handled`},
 	{"files/hold-request", "", 200, `started without|the file lacks it`},
 	{"workers/last-ack", "", 100, `has begun twice`},

@@ -110,3 +110,17 @@ func (c *cluster) runUntilAnswered(n int) {
 		return len(c.Visible(fmt.Sprint("answer ", n))) > 0
 	})
 }
+
+func TestCrashIsBlamedOnItsCommandThatHasExpired(t *testing.T) {
+	if testing.Short() {
+		t.Skip("waits for Discord's deadline")
+	}
+	t.Parallel()
+	s := newSupervised(t, 1)
+	s.use("at-once")
+	s.WaitExit("n0")
+	time.Sleep(4 * time.Second) // the outage is the scenario
+	s.Launch(s.Nodes["n0"])
+	s.WaitReady()
+	s.awaitListedFailure("at-once", "has crashed node")
+}
