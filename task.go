@@ -134,11 +134,12 @@ func (rt *runtime) startJobs(n *node.Node) {
 		return nil
 	})
 	for _, job := range rt.bot.leaders {
-		rt.jobs.Repeat(job.name, func(ctx context.Context) error {
+		run := func(ctx context.Context) error {
 			return rt.underLock(ctx, n, "leader/"+job.name, func(t *Task) error {
 				return jobs.Once(t, job.name, func() error { return job.run(t) })
 			})
-		})
+		}
+		rt.jobs.Repeat(job.name, func(ctx context.Context) error { return n.UnlessOutdated(ctx, run) })
 	}
 }
 

@@ -266,6 +266,10 @@ func (f *fake) Examine(context.Context) []api.Examination {
 func (f *fake) RotateTLS(context.Context) error { return f.called("rotate") }
 func (f *fake) BackupKey() (string, error)      { return "the-key", f.called("backup key") }
 func (f *fake) Leave(context.Context) error     { return f.called("leave") }
+func (f *fake) MarkOutdated(_ context.Context, id string, on bool) error {
+	return f.called("outdated %s %t", id, on)
+}
+
 func (f *fake) Drain(_ context.Context, id string, on bool) error {
 	return f.called("drain %s %t", id, on)
 }

@@ -159,6 +159,8 @@ func (s *Server) routes() []route {
 		{"POST /leave", fsm.AdminAll, member.leave},
 		{"POST /nodes/{id}/drain", fsm.AdminOperate, nodes.drain(true)},
 		{"DELETE /nodes/{id}/drain", fsm.AdminOperate, nodes.drain(false)},
+		{"POST /nodes/{id}/outdated", fsm.AdminOperate, nodes.markOutdated(true)},
+		{"DELETE /nodes/{id}/outdated", fsm.AdminOperate, nodes.markOutdated(false)},
 		{"POST /nodes/{id}/promote", fsm.AdminOperate, nodes.setVoter(true)},
 		{"POST /nodes/{id}/demote", fsm.AdminOperate, nodes.setVoter(false)},
 		{"DELETE /nodes/{id}", fsm.AdminAll, nodes.remove},

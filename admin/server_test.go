@@ -272,6 +272,8 @@ func TestRoutes(t *testing.T) {
 		{"POST /v1/leave", "", 200, `"ok":true`, "leave"},
 		{"POST /v1/nodes/joe/drain", "", 200, `"ok":true`, "drain joe true"},
 		{"DELETE /v1/nodes/joe/drain", "", 200, `"ok":true`, "drain joe false"},
+		{"POST /v1/nodes/joe/outdated", "", 200, `"ok":true`, "outdated joe true"},
+		{"DELETE /v1/nodes/joe/outdated", "", 200, `"ok":true`, "outdated joe false"},
 		{"DELETE /v1/nodes/joe", "", 200, `"ok":true`, "remove joe false"},
 		{"DELETE /v1/nodes/joe?force=true", "", 200, `"ok":true`, "remove joe true"},
 		{"POST /v1/nodes/joe/promote", "", 200, `"ok":true`, "voter joe true"},
@@ -333,7 +335,7 @@ func TestRoutes(t *testing.T) {
 func TestEveryRouteIsAsked(t *testing.T) {
 	t.Parallel()
 	s := &Server{}
-	if n := len(s.routes()); n != 120 {
+	if n := len(s.routes()); n != 122 {
 		t.Errorf("%d routes: add the new one to TestRoutes, then here", n)
 	}
 }

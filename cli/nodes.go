@@ -100,6 +100,9 @@ func (a nodeCommands) table(nodes []api.Node) *table {
 		if n.Draining {
 			status += a.style.yellow(" draining")
 		}
+		if n.Outdated {
+			status += a.style.yellow(" outdated")
+		}
 		t.add(n.ID, a.style.grade(n.State), status, yesNo(n.Voter), orDash(n.ClusterAddr),
 			orDash(n.HTTPAddr), fmt.Sprint(n.Shards), orDash(n.Version))
 	}

@@ -235,6 +235,9 @@ func nodeTable(s style, st *api.Status) *table {
 		if n.Draining {
 			status += s.yellow(" draining")
 		}
+		if n.Outdated {
+			status += s.yellow(" outdated")
+		}
 		if n.Lagging {
 			status += s.yellow(" behind")
 		}

@@ -16,6 +16,7 @@ const (
 	KindDrain             Kind = 5
 	KindRules             Kind = 6
 	KindRenew             Kind = 7
+	KindMarkOutdated      Kind = 9
 	KindConfigure         Kind = 10
 	KindLayout            Kind = 11
 	KindInterests         Kind = 12
@@ -188,6 +189,7 @@ var table = map[Kind]func() Command{
 	KindDown:              func() Command { return new(Down) },
 	KindForget:            func() Command { return new(Forget) },
 	KindDrain:             func() Command { return new(Drain) },
+	KindMarkOutdated:      func() Command { return new(MarkOutdated) },
 	KindRules:             func() Command { return new(Rules) },
 	KindRenew:             func() Command { return new(Renew) },
 	KindConfigure:         func() Command { return new(Configure) },

@@ -280,6 +280,9 @@ func (g *gen) rare(s *State) Command {
 	case 1:
 		return &Forget{ID: g.node().ID}
 	case 2:
+		if g.flip("outdated") {
+			return &MarkOutdated{ID: g.node().ID, On: g.flip("on")}
+		}
 		return &Drain{ID: g.node().ID, On: g.flip("on")}
 	case 3:
 		return &Renew{Generation: g.near(s.Generation), KeepSessions: g.flip("keep")}

@@ -147,6 +147,7 @@ func samples() map[Kind]Command {
 		KindPinLeader:        &PinLeader{1},
 		KindAnnounceTransfer: &AnnounceTransfer{1, RecentMoves{joe, 2, 3}},
 		KindCountSuperseded:  &CountSuperseded{ConsumerRef{"b", WorkerConsumer}, 1, 2},
+		KindMarkOutdated:     &MarkOutdated{ID: "joe", On: true},
 		KindReportDiscord:    &ReportDiscord{Node: joe, IsLacking: true},
 		KindReturnShard:      &ReturnShard{Bot: "b", Shard: ShardKey{2, 1}, Epoch: 3, To: joe},
 		KindReportDisk:       &ReportDisk{Bot: "b", Node: joe, IsFull: true},

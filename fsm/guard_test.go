@@ -98,6 +98,22 @@ func clusterCases() []guardCase {
 			return n.Draining
 		}},
 		{name: "drain a stranger", cmd: &Drain{ID: "x", On: true}, code: Refused},
+		{
+			name: "mark a dead node as outdated", before: []Command{&Down{Node: joe}},
+			cmd:   &MarkOutdated{ID: "joe", On: true},
+			holds: func(b *bench) bool { return b.state.IsOutdated("joe") && !b.state.IsOutdated("mike") },
+		},
+		{
+			name: "a new process stays outdated", before: []Command{&MarkOutdated{ID: "joe", On: true}},
+			cmd:   &Up{Node: NodeRef{ID: "joe", Inc: joe.Inc + 1}},
+			holds: func(b *bench) bool { return b.state.IsOutdated("joe") },
+		},
+		{
+			name: "a node that has left isn't outdated", before: []Command{&MarkOutdated{ID: "joe", On: true}},
+			cmd:   &Forget{ID: "joe"},
+			holds: func(b *bench) bool { return !b.state.IsOutdated("joe") },
+		},
+		{name: "mark a stranger as outdated", cmd: &MarkOutdated{ID: "x", On: true}, code: Refused},
 		{name: "rules", cmd: &Rules{N: KnownRules}, holds: func(b *bench) bool { return b.state.Rules == KnownRules }},
 		{name: "older rules", cmd: &Rules{N: 0}, code: Refused, msg: "can't go back to an older data format"},
 		{name: "state hash", cmd: &StateHash{HashPoint{Index: 7}}, holds: func(b *bench) bool { return b.state.Agreed().Index == 7 }},

@@ -161,6 +161,7 @@ func (c *Forget) apply(s *State) Result {
 	// under a number that was used before.
 	n.Up = false
 	n.Draining = false
+	n.Outdated = false
 	n.LacksDiscord = false
 	n.Enlisted = false
 	return Result{}
@@ -234,6 +235,7 @@ func (c *Renew) apply(s *State) Result {
 	for _, n := range s.nodes {
 		n.Up = false
 		n.Inc = 0
+		n.Outdated = false // a backup doesn't know what the hosts have now
 		n.LacksDiscord = false
 		n.Enlisted = false
 	}

@@ -93,6 +93,8 @@ var rulesOf = map[Kind]uint64{
 	KindRepair:       rulesRepair,
 	KindCountMembers: rulesRepair,
 
+	KindMarkOutdated: RulesOutdated,
+
 	KindErase:        rulesErasure,
 	KindErased:       rulesErasure,
 	KindExpireEvents: rulesErasure,
@@ -172,6 +174,9 @@ const RulesLostCopies = 11
 
 // RulesUnanswered are the first rules whose nodes all know the message that says that the bot didn't respond.
 const RulesUnanswered = 11
+
+// RulesOutdated are the first rules under which a node can be marked as outdated.
+const RulesOutdated = 12
 
 // rulesSettings are the first rules under which a bot's settings override the nodes' flags for workers and alerts.
 const rulesSettings = 10

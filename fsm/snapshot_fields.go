@@ -15,6 +15,13 @@ var addedFields = [...]savedField{
 		write:   (*writer).bool,
 		read:    (*reader).bool,
 	},
+	1: addedField[Node, bool]{
+		rules:   RulesOutdated,
+		holders: func(s *State) []*Node { return sortedValues(s.nodes) },
+		field:   func(n *Node) *bool { return &n.Outdated },
+		write:   (*writer).bool,
+		read:    (*reader).bool,
+	},
 }
 
 // savedField is an addedField of any type.

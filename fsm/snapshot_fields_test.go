@@ -17,6 +17,9 @@ func TestGoldenAddedFields(t *testing.T) {
 	b.must(awaitingRepair(0)...)
 	var lines formats.Lines
 	lines.Add("Shard.AwaitsRepair", b.state.encodeAddedFields())
+	b = setup(t)
+	b.must(&Rules{N: RulesOutdated}, &MarkOutdated{ID: "joe", On: true})
+	lines.Add("Node.Outdated", b.state.encodeAddedFields())
 	golden(t, "fields.txt", lines.String())
 }
 

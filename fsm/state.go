@@ -51,6 +51,8 @@ type Node struct {
 	Weight, MaxShards uint32
 	// LacksDiscord is the node's last ReportDiscord: see State.LacksDiscord.
 	LacksDiscord bool
+	// Outdated is the last MarkOutdated: see State.IsOutdated.
+	Outdated bool
 }
 
 // Shard is one gateway session and who owns it.

@@ -2,12 +2,14 @@ package node
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/replica"
 )
 
@@ -72,15 +74,47 @@ func (n *Node) lead(ctx context.Context, term uint64) {
 	}
 	n.wg.Go(func() { n.member.Leader().Run(ctx, term) })
 	n.wg.Go(func() { n.hashes.Run(ctx) })
-	n.wg.Go(func() { n.resignWithoutDiscord(ctx) })
+	n.wg.Go(func() { n.resignIfUnfit(ctx) })
 	n.wg.Go(func() { n.peers.FollowAddresses(ctx) })
+	// An outdated program would register its own slash commands.
+	mayLead := func(s *fsm.State) bool { return s.BotsHeld == "" && !s.IsOutdated(n.o.ID) }
 	for _, b := range n.o.Bots {
 		if b.Lead != nil {
 			lead := func(ctx context.Context) { b.Lead(ctx, n, n.log.With(zap.String("bot", b.Name))) }
 			unlessRemoved := func(ctx context.Context) { n.bots.Bot(b.Name).UnlessRemoved(ctx, lead) }
-			n.wg.Go(func() { n.WhileReleased(ctx, unlessRemoved) })
+			n.wg.Go(func() { n.While(ctx, mayLead, unlessRemoved) })
 		}
 	}
+}
+
+// resignEvery is how often a leader that is unfit looks for a successor.
+const resignEvery = 2 * time.Second
+
+// resignIfUnfit gives the leadership to another node, once this one lacks Discord or is outdated. Only the leader
+// registers a bot's commands and starts its schedules, for example. ctx ends with the leadership.
+func (n *Node) resignIfUnfit(ctx context.Context) {
+	r := n.raft.Load()
+	pause.Every(ctx, resignEvery, func(time.Time) {
+		var successors []string
+		var gain string
+		n.View(func(s *fsm.State) {
+			switch {
+			case s.LacksDiscord(n.self):
+				successors = s.NodesWithDiscord()
+				gain = "reaches Discord"
+			case s.IsOutdated(n.o.ID):
+				successors = slices.DeleteFunc(s.NodesWithDiscord(), s.IsOutdated)
+				gain = "isn't outdated"
+			}
+		})
+		for _, id := range successors {
+			// A node with a slow line would give the leadership away again.
+			if !r.IsLineSlow(id) && r.TransferLeadership(ctx, id) == nil {
+				n.log.Info("gave the leadership to a node that "+gain, zap.String("to", id))
+				return
+			}
+		}
+	})
 }
 
 // interestsTimeout bounds awaitInterests: running the bot matters more than serving its journal's readers.

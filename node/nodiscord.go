@@ -2,12 +2,7 @@ package node
 
 import (
 	"context"
-	"time"
 
-	"go.uber.org/zap"
-
-	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/node/peers"
 )
 
@@ -38,28 +33,4 @@ func (v botsView) OtherReachesDiscord(ctx context.Context, bot string) bool {
 		}
 	}
 	return false
-}
-
-// resignEvery is how often a leader that lacks Discord looks for a successor.
-const resignEvery = 2 * time.Second
-
-// resignWithoutDiscord gives the leadership to a node that has Discord, once this one lacks it. Only the leader
-// registers a bot's commands, for example. ctx ends with the leadership.
-func (n *Node) resignWithoutDiscord(ctx context.Context) {
-	r := n.raft.Load()
-	pause.Every(ctx, resignEvery, func(time.Time) {
-		var successors []string
-		n.View(func(s *fsm.State) {
-			if s.LacksDiscord(n.self) {
-				successors = s.NodesWithDiscord()
-			}
-		})
-		for _, id := range successors {
-			// A node with a slow line would give the leadership away again.
-			if !r.IsLineSlow(id) && r.TransferLeadership(ctx, id) == nil {
-				n.log.Info("gave the leadership to a node that reaches Discord", zap.String("to", id))
-				return
-			}
-		}
-	})
 }

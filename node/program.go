@@ -31,6 +31,20 @@ func (n *Node) Lock(ctx context.Context, bot, name string) (*shard.Held, error) 
 	return n.manager.Lock(ctx, bot, name)
 }
 
+// UnlessOutdated waits until this node isn't outdated, and then runs f. f's context ends if the node becomes outdated.
+// Each majority has a node that isn't, so work that any node can do never needs an outdated one.
+func (n *Node) UnlessOutdated(ctx context.Context, f func(context.Context) error) (err error) {
+	ctx, end := context.WithCancel(ctx)
+	defer end()
+	n.While(ctx, func(s *fsm.State) bool { return !s.IsOutdated(n.o.ID) }, func(upToDate context.Context) {
+		if result := f(upToDate); upToDate.Err() == nil {
+			err = result
+			end()
+		}
+	})
+	return err
+}
+
 // Speak sends a payload on the gateway connection of the shard with this index, whichever node owns it.
 // While the shard has no connection, or no room in its rate limit, it waits until ctx ends.
 func (n *Node) Speak(ctx context.Context, bot string, index int, op discord.Opcode, data []byte) error {

@@ -22,15 +22,20 @@ func (r *Replica) Released() (released bool) {
 // WhileReleased calls f each time the bots may run, with a context that ends when they are held again. WhileReleased
 // returns when ctx has ended.
 func (r *Replica) WhileReleased(ctx context.Context, f func(context.Context)) {
-	for r.AwaitTopology(ctx, func(s *fsm.State) bool { return s.BotsHeld == "" }) == nil && ctx.Err() == nil {
-		released, cancel := context.WithCancel(ctx)
+	r.While(ctx, func(s *fsm.State) bool { return s.BotsHeld == "" }, f)
+}
+
+// While is WhileReleased for any condition that changes only with the topology.
+func (r *Replica) While(ctx context.Context, holds func(*fsm.State) bool, f func(context.Context)) {
+	for r.AwaitTopology(ctx, holds) == nil && ctx.Err() == nil {
+		holding, cancel := context.WithCancel(ctx)
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
-			f(released)
+			f(holding)
 		}()
 		// An error means that ctx has ended.
-		_ = r.AwaitTopology(ctx, func(s *fsm.State) bool { return s.BotsHeld != "" })
+		_ = r.AwaitTopology(ctx, func(s *fsm.State) bool { return !holds(s) })
 		cancel()
 		<-done
 	}

@@ -102,6 +102,15 @@ func (c *Client) Drain(ctx context.Context, id string, on bool) error {
 	return c.command(ctx, method, "/nodes/"+wire.Segment(id)+"/drain", nil)
 }
 
+// MarkOutdated sets Node.Outdated. It is refused before rules version 12.
+func (c *Client) MarkOutdated(ctx context.Context, id string, on bool) error {
+	method := http.MethodDelete
+	if on {
+		method = http.MethodPost
+	}
+	return c.command(ctx, method, "/nodes/"+wire.Segment(id)+"/outdated", nil)
+}
+
 // RemoveNode removes a node that is gone; with force also one that is up.
 func (c *Client) RemoveNode(ctx context.Context, id string, force bool) error {
 	r := call{method: http.MethodDelete, path: "/v1/nodes/" + wire.Segment(id)}

@@ -107,6 +107,9 @@ type Node struct {
 	Backups *NodeBackups `json:"backups,omitempty"`
 	// StoodDown is nil if the node's data directory has no StoodDownFolder, or if the node doesn't answer.
 	StoodDown *StoodDown `json:"stood_down,omitempty"`
+	// Outdated is set if the host of a bot in Go has missed a deploy, a rollback or a change of variables. The node
+	// then runs no handlers while another can.
+	Outdated bool `json:"outdated,omitempty"`
 }
 
 // StoodDown lists the folders in which a node keeps the state of clusters that it had created by mistake. Such a

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/diagnostics/redact"
 	"github.com/botnode/botnode/internal/hosts/project"
 	"github.com/botnode/botnode/internal/hosts/ssh"
@@ -68,39 +67,13 @@ func (f *facts) reached() []*machine {
 	return f.machinesThat(func(m *machine) bool { return m.err == nil })
 }
 
-// missingHost returns an error unless all hosts are reached.
+// missingHost returns why the first host that isn't reached has failed, or nil.
 func (f *facts) missingHost() error {
 	for _, m := range f.machines {
 		if m.err != nil {
-			return errs.WithHint(m.err, cureMissing(m))
+			return m.err
 		}
 	}
-	return nil
-}
-
-func cureMissing(m *machine) string {
-	return "that host would keep its present build: run `botnode setup` as soon as it is back, " +
-		"or take it out with `botnode setup --remove " + nodeName(m.host) + "`"
-}
-
-// checkHosts refuses a change while a host is missing, since its node would come back with the old build. But nodes
-// that keep crashing can't take that host out of their cluster, so they are changed if they are a majority.
-func (b *GoBot) checkHosts(ctx context.Context) error {
-	f := b.r.found
-	missing := f.missingHost()
-	if missing == nil || 2*len(f.reached()) <= len(f.machines) {
-		return missing
-	}
-	nodes := newRolling(b.r)
-	for end := time.Now().Add(leaderWait); time.Now().Before(end); { // they may only be electing their leader
-		if err := nodes.observeAll(ctx); err != nil || nodes.hadQuorum {
-			return cmp.Or(err, missing)
-		}
-		if err := pause.For(ctx, observeEvery); err != nil {
-			return err
-		}
-	}
-	b.r.printf("note: the bot is down, so this goes on without a host: %s\n  %s\n", missing.Error(), errs.Hint(missing))
 	return nil
 }
 
@@ -152,7 +125,7 @@ func (b *GoBot) Nodes() map[string]tunnel.Node {
 // Deploy builds the project's folder, and has all nodes run it.
 func (b *GoBot) Deploy(ctx context.Context) error {
 	f := b.r.found
-	if err := b.checkHosts(ctx); err != nil {
+	if err := b.checkHosts(); err != nil {
 		return err
 	}
 	built, err := b.r.buildFolder(ctx, f.reached())
@@ -164,7 +137,7 @@ func (b *GoBot) Deploy(ctx context.Context) error {
 
 // Rollback has all nodes run the previous build, with the variables that they have now.
 func (b *GoBot) Rollback(ctx context.Context) error {
-	if err := b.checkHosts(ctx); err != nil {
+	if err := b.checkHosts(); err != nil {
 		return err
 	}
 	target, err := b.r.found.rollbackTarget()
@@ -180,7 +153,7 @@ func (b *GoBot) Rollback(ctx context.Context) error {
 // Restart restarts all nodes, with a change of their variables that may be empty. An empty value removes a variable.
 func (b *GoBot) Restart(ctx context.Context, env api.EnvChange) error {
 	f := b.r.found
-	if err := b.checkHosts(ctx); err != nil {
+	if err := b.checkHosts(); err != nil {
 		return err
 	}
 	if _, isSet := env.Set["DISCORD_TOKEN"]; isSet {
@@ -199,5 +172,6 @@ func (b *GoBot) Restart(ctx context.Context, env api.EnvChange) error {
 	if err := checkVariables(botVariables(target.settings)); err != nil {
 		return err
 	}
+	target.isOnlyRestart = len(env.Set)+len(env.Unset) == 0 && f.interrupted() == nil
 	return b.change(ctx, target)
 }

@@ -47,8 +47,8 @@ type goNode struct {
 
 func (n *goNode) markRestarted() { *n = goNode{machine: n.machine, restartedAt: time.Now()} }
 
-// variables returns those that the node's last process was started with.
-func (n *goNode) variables() []string { return pairsOf(cmp.Or(n.trial, n.record).Settings) }
+// running returns the record that the node's last process was started with.
+func (n *goNode) running() *record { return cmp.Or(n.trial, n.record) }
 
 func (n *goNode) isRestarted() bool { return !n.restartedAt.IsZero() }
 

@@ -56,6 +56,8 @@ type goTarget struct {
 	goRecord
 	settings  map[string]string
 	holdRules uint64
+	// isOnlyRestart says that a host which is left out misses nothing.
+	isOnlyRestart bool
 }
 
 // recordFor returns the record with which a member runs the target.

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/system/crash"
@@ -41,6 +42,8 @@ type rolling struct {
 	hasRequirements bool
 	// failed is the node whose new process has crashed or hasn't got ready, or nil.
 	failed *goNode
+	// membersBefore are the cluster's nodes from before this trial has marked any as outdated; nil until it does.
+	membersBefore []api.Node
 }
 
 // newRolling returns a rolling restart in which the nodes of all hosts that were reached are due.
@@ -125,8 +128,7 @@ func (g *rolling) restartAll(ctx context.Context) error {
 			err = g.restartNode(ctx, next)
 			progressed = time.Now()
 		case unreached != nil && time.Since(progressed) > unreachedWait:
-			err = fmt.Errorf("%w: ssh doesn't reach %s", errs.ErrUnreachable, unreached.host)
-			return errs.WithHint(err, cureMissing(unreached.machine))
+			err = g.leaveOut(unreached)
 		case time.Since(progressed) > readyWait:
 			return g.giveUp()
 		default:
@@ -149,7 +151,8 @@ func (g *rolling) restartNode(ctx context.Context, n *goNode) error {
 	}
 	// The node's own output of a crash may have a value that the next process wouldn't know to hide.
 	kept := pairsOf(c.Settings)
-	losesValue := slices.ContainsFunc(n.variables(), func(pair string) bool { return !slices.Contains(kept, pair) })
+	had := pairsOf(n.running().Settings)
+	losesValue := slices.ContainsFunc(had, func(pair string) bool { return !slices.Contains(kept, pair) })
 	if output, hasFailed := g.lastOutput[n.machine]; hasFailed || losesValue {
 		files[crash.FileName] = []byte(output)
 	}
@@ -157,9 +160,11 @@ func (g *rolling) restartNode(ctx context.Context, n *goNode) error {
 		return err
 	}
 	n.markRestarted()
-	n.trial = nil
 	if g.isTrial {
 		n.trial = c
+	} else {
+		n.record = c
+		n.trial = nil
 	}
 	return nil
 }

@@ -172,6 +172,7 @@ func (p *planner) isSameKindOfBot() bool {
 // planGoBot plans what happens once the cluster has its members. The bot starts as soon as it has its token, so a
 // restore comes before that.
 func (p *planner) planGoBot() {
+	p.planUpToDate()
 	if p.request.Restore && p.isEmpty() {
 		p.planGoRestore()
 	} else if p.request.Restore {

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/hosts/ssh"
 	"github.com/botnode/botnode/internal/operator/errs"
 )
@@ -27,9 +28,11 @@ func (b *GoBot) change(ctx context.Context, target goTarget) error {
 	if err := trial.prepare(ctx); err != nil {
 		return err
 	}
-	err := trial.restartAll(ctx)
-	if err == nil {
-		err = trial.watch(ctx, b.Watch)
+	err := trial.reachAll(ctx)
+	if err == nil && b.Watch > 0 {
+		if err = trial.watch(ctx, b.Watch); err == nil {
+			err = trial.reachAll(ctx) // a host may have been lost meanwhile
+		}
 	}
 	if errors.Is(err, ErrStart) || errors.Is(err, ErrCrash) {
 		return trial.putBack(ctx, err)
@@ -43,12 +46,32 @@ func (b *GoBot) change(ctx context.Context, target goTarget) error {
 	if err != nil {
 		return withRetryHint(err)
 	}
-	r.printf("all nodes run build %s\n", target.Build.Name)
+	r.printf("%s run build %s\n", trial.describeNodes(), target.Build.Name)
 	if trial.nodes[0].status.RulesHeld {
 		r.printf("note: this build has a newer botnode. The data keeps its old format, so that you can roll back, " +
 			"until you run `botnode upgrade finalize`\n")
 	}
 	return nil
+}
+
+// reachAll returns when all nodes run the trial's target, or are marked as outdated.
+func (g *rolling) reachAll(ctx context.Context) error {
+	if err := g.restartAll(ctx); err != nil {
+		return err
+	}
+	if g.membersBefore == nil {
+		g.membersBefore = g.nodes[0].status.Nodes
+	}
+	return g.markOutdated(ctx, func(absent api.Node) bool {
+		return absent.Outdated || !g.target.isOnlyRestart
+	})
+}
+
+func (g *rolling) describeNodes() string {
+	if len(g.nodes) == len(g.found.machines) {
+		return "all nodes"
+	}
+	return fmt.Sprintf("%d of %d nodes", len(g.nodes), len(g.found.machines))
 }
 
 // prepare completes the target, and sends its binaries. It restarts nothing.
@@ -106,11 +129,27 @@ func (g *rolling) putBack(ctx context.Context, failure error) error {
 	for _, n := range g.nodes {
 		n.isDue = n.trial != nil
 	}
-	if err := undo.restartAll(ctx); err != nil {
+	err := undo.restartAll(ctx)
+	if err == nil {
+		err = undo.markOutdated(ctx, g.isOutdatedAfterFailure)
+	}
+	if err != nil {
 		err = fmt.Errorf("%w; going back to build %s has failed too: %w", failure, before.Build.Name, err)
 		return errs.WithHint(err, hintStatus)
 	}
-	return errs.WithHint(failure, "all nodes run build "+before.Build.Name+" again, with the variables that they had")
+	return errs.WithHint(failure,
+		undo.describeNodes()+" run build "+before.Build.Name+" again, with the variables that they had")
+}
+
+// isOutdatedAfterFailure reports whether a node that isn't reached lacks what the others have got back.
+func (g *rolling) isOutdatedAfterFailure(absent api.Node) bool {
+	wasLostOnTrial := slices.ContainsFunc(g.found.machines, func(m *machine) bool {
+		return m.id == absent.ID && m.trial != nil
+	})
+	if i := slices.IndexFunc(g.membersBefore, func(n api.Node) bool { return n.ID == absent.ID }); i >= 0 {
+		absent = g.membersBefore[i]
+	}
+	return wasLostOnTrial || absent.Outdated
 }
 
 // accept ends the trial on all hosts. This computer keeps the variables too, for a restore.

@@ -43,6 +43,7 @@ func (r *run) take(ctx context.Context, s step) error {
 		saveBackup: r.saveBackup, verify: r.verify, carryOver: r.carryOver, setHome: r.setHome,
 		stayOffline: r.stayOffline, deployStopped: r.deployStopped, startBot: r.startBot, fetchFiles: r.fetchFiles,
 		stopBot: r.stopBot, export: r.export, turnOff: r.turnOff, uninstall: r.uninstall, forget: r.forget,
+		markUpToDate: r.markUpToDate,
 	}
 	return actions[s.action](ctx, s)
 }

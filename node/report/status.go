@@ -246,6 +246,7 @@ func (c *Cluster) nodes(reports map[string]status.Report) []api.Node {
 		c.State.View(func(st *fsm.State) {
 			known, _ := st.Node(s.ID)
 			node.Draining = known.Draining
+			node.Outdated = known.Outdated
 			node.Weight = int(known.Weight)
 			node.MaxShards = int(known.MaxShards)
 			node.Stopped = !node.Alive && c.Peers.Stopped(fsm.NodeRef{ID: s.ID, Inc: known.Inc})

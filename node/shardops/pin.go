@@ -184,6 +184,7 @@ var (
 	errNotUp     = errors.New("is not up")
 	errDraining  = errors.New("is draining")
 	errNoDiscord = errors.New("has lost Discord")
+	errOutdated  = errors.New("is outdated")
 	errNoRoom    = errors.New("has no room for that many shards")
 	errParked    = errors.New("the shard is disconnected")
 	errAllParked = errors.New("all shards are disconnected")
@@ -214,6 +215,8 @@ func (o *Ops) checkTarget(p *pinRequest) (err error) {
 			err = errNotUp
 		case node.Draining:
 			err = errDraining
+		case node.Outdated:
+			err = errOutdated
 		case node.LacksDiscord && len(s.NodesWithDiscord()) > 0:
 			err = errNoDiscord
 		case node.MaxShards > 0 && others+len(p.shards) > int(node.MaxShards):
@@ -255,6 +258,8 @@ func refusedTarget(id string, err error) error {
 		return refuse("start the node; `botnode node list` shows which nodes are up")
 	case errors.Is(err, errDraining):
 		return refuse("run `botnode undrain " + id + "` first")
+	case errors.Is(err, errOutdated):
+		return refuse("run `botnode restart` in the bot's folder first")
 	case errors.Is(err, errNoDiscord):
 		return refuse("the node gets shards again when Discord has answered it for a while: see `botnode status`")
 	case errors.Is(err, errNoRoom):

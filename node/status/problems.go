@@ -306,6 +306,11 @@ func (f *finder) nodes() {
 				"node %s is %s", node.ID, node.Condition())
 		case node.Lagging && node.Voter && !noQuorum(f.Status):
 			f.lagging(&node)
+		case node.Outdated && !noQuorum(f.Status):
+			f.add("node_outdated",
+				"run `botnode restart` in the bot's folder, which gives all hosts the same build and variables",
+				"node %s has missed a deploy, a rollback or a change of variables: "+
+					"it runs no handlers while another node can", node.ID)
 		case node.Draining && !noQuorum(f.Status):
 			f.add("node_draining", "to let the node run shards again, run `botnode undrain "+node.ID+"`",
 				"node %s is draining: it gets no shards", node.ID)

@@ -97,6 +97,8 @@ type Leader struct {
 	resumedAt       Time     // when this leader last resumed after a pause
 	earlierTermsEnd Time     // see EarlierTermsEnded; Established until it is known
 
+	upToDateTargetAt Time // when a node that isn't outdated was last a target
+
 	answeredAt    map[fsm.NodeRef]Time // when each node's request for freshness was last answered
 	firstUp       map[fsm.NodeRef]Time // when this leader first saw each live process up
 	deaths        map[string]int       // each node's recent deaths: see recordDown
@@ -303,6 +305,7 @@ func (l *Leader) planNodes(now Time, s *fsm.State) map[string]liveNode {
 		}
 	}
 	excludeWithoutDiscord(s, live)
+	l.excludeOutdated(now, s, live)
 	return live
 }
 

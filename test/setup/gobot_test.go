@@ -27,6 +27,11 @@ type goSite struct{ *site }
 func newGoSite(t *testing.T, servers int) goSite { return newGoSiteOfBot(t, servers, newToken()) }
 
 func newGoSiteOfBot(t *testing.T, servers int, token string) goSite {
+	return newGoSiteWith(t, servers, token, "../..")
+}
+
+// newGoSiteWith builds the bot with the botnode in a folder. The laptop's botnode is always this one.
+func newGoSiteWith(t *testing.T, servers int, token, source string) goSite {
 	longForm(t)
 	s := goSite{newSiteWith(t, sshlab.Options{Servers: servers, Systemd: true}, token)}
 	for _, name := range []string{"GOCACHE", "GOMODCACHE"} { // the laptop has a home of its own, and no network
@@ -34,9 +39,10 @@ func newGoSiteOfBot(t *testing.T, servers int, token string) goSite {
 		must(t, err)
 		s.env = append(s.env, name+"="+strings.TrimSpace(string(value)))
 	}
-	must(t, exec.CommandContext(t.Context(), "go", "mod", "download").Run()) // with the modules of other systems
+	download := exec.CommandContext(t.Context(), "go", "-C", source, "mod", "download")
+	must(t, download.Run()) // with the modules of other systems
 	s.env = append(s.env, "GOPROXY=off")
-	clone, err := filepath.Abs("../..")
+	clone, err := filepath.Abs(source)
 	must(t, err)
 	s.run(0, "botnode new mybot --clone "+clone+"; cd mybot; go mod vendor", "botnode setup")
 	s.dir = filepath.Join(s.dir, "mybot")
@@ -73,10 +79,15 @@ func (s goSite) command(name string) (*sim.Interacted, error) {
 // runs asserts that the bot answers with a version and a secret, and that all nodes have one build.
 func (s goSite) runs(version, secret string) {
 	s.t.Helper()
+	s.answersAs(version, secret)
+	s.run(0, `botnode node list --json | grep '"version"' | sort -u | wc -l | grep -x 1`)
+}
+
+func (s goSite) answersAs(version, secret string) {
+	s.t.Helper()
 	if got, want := s.answerTo(s.command("about")), fmt.Sprintf("%s %x", version, secret); got != want {
 		s.t.Fatalf("the bot answers %q, want %q", got, want)
 	}
-	s.run(0, `botnode node list --json | grep '"version"' | sort -u | wc -l | grep -x 1`)
 }
 
 // eventually runs a command until its output has a text.
@@ -214,10 +225,9 @@ func TestDeploysOfAGoBotThatGoWrong(t *testing.T) {
 	}
 	s.Servers[lost].PowerOff()
 	name := string(rune('a' + lost))
-	s.ends(halfway, 3, "--remove "+name)
-	s.run(3, "botnode deploy", "--remove "+name)
+	s.ends(halfway, 0, "goes on without root@"+name, "2 of 3 nodes run build")
 	s.run(0, "botnode setup --yes --remove "+name)
-	s.runs("first", "changed")
+	s.runs("second", "changed")
 	if out := s.run(0, "botnode deploy"); strings.Contains(out, "GREETING") {
 		t.Errorf("the deploy suggests the replaced value of .env:\n%s", out)
 	}
@@ -233,14 +243,13 @@ func TestGoBotInACrashLoopWithAHostDown(t *testing.T) {
 	for _, m := range s.Servers[:2] {
 		s.on(m, "touch /opt/bot/breaks-second; systemctl restart botnode")
 	}
-	s.run(0, "botnode rollback", "goes on without a host", "--remove c", "going back from build")
+	s.run(0, "botnode rollback", "goes on without root@c", "going back from build")
 	s.eventually("botnode errors", "its process has ended (exit-code 1)")
-	if got, want := s.answerTo(s.command("about")), fmt.Sprintf("first %x", greeting); got != want {
-		t.Fatalf("the bot answers %q, want %q", got, want)
-	}
+	s.answersAs("first", greeting)
 	must(t, s.Servers[2].Boot())
-	s.run(0, "botnode setup --yes")
+	s.run(0, "botnode setup --yes", "let the node on root@c run handlers again")
 	s.runs("first", greeting)
+	s.run(0, "! botnode node list | grep outdated")
 }
 
 func TestMachinesOfAGoBot(t *testing.T) {
@@ -260,8 +269,9 @@ func TestMachinesOfAGoBot(t *testing.T) {
 	s.run(0, "botnode rollback", "sending build") // the new hosts get it from a
 	s.runs("first", "changed")
 	s.Servers[2].PowerOff()
-	s.run(3, "botnode deploy", "--remove c")
 	s.run(0, "botnode logs", "starting first", "the lines of node c are missing")
+	s.Servers[1].PowerOff()
+	s.run(3, "botnode deploy", "only 1 of 3 hosts", "--remove HOST")
 
 	for _, m := range s.Servers[:2] {
 		must(t, m.Wipe())

@@ -56,6 +56,7 @@ var Kinds = map[string]Kind{
 	"node_down":               Fault,
 	"node_draining":           Advisory,
 	"node_lacks_discord":      Note,
+	"node_outdated":           Fault,
 	"node_refused":            Fault,
 	"node_without_command":    Note,
 	"not_in_cluster":          Fault,

@@ -31,6 +31,18 @@ func Older(t testing.TB, root, commit string) string {
 	if _, err := os.Stat(path); err == nil {
 		return path
 	}
+	source := OlderSource(t, root, commit)
+	// No cache has these packages. Without inlining and what debuggers read, they take a quarter less time.
+	_, err = Build(t.Context(), source, "./cmd/botnode", filepath.Dir(path), "-gcflags=./...=-dwarf=false -l")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return path
+}
+
+// OlderSource returns a temporary folder with the module as it was at a commit.
+func OlderSource(t testing.TB, root, commit string) string {
+	t.Helper()
 	if err := exec.CommandContext(t.Context(), "git", "cat-file", "-e", commit+"^{commit}").Run(); err != nil {
 		t.Skipf("commit %s isn't here (a shallow clone, or no git): %v", commit, err)
 	}
@@ -40,10 +52,5 @@ func Older(t testing.TB, root, commit string) string {
 	if out, err := unpack.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
-	// No cache has these packages. Without inlining and what debuggers read, they take a quarter less time.
-	_, err = Build(t.Context(), source, "./cmd/botnode", filepath.Dir(path), "-gcflags=./...=-dwarf=false -l")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return path
+	return source
 }
