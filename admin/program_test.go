@@ -3,7 +3,9 @@ package admin
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
+	"time"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/operator/errs"
@@ -15,6 +17,10 @@ func (fakePrograms) Program(bot string) api.Program { return api.Program{InGo: b
 
 func (p fakePrograms) MeetRequirements(context.Context, string) error { return p.refusal }
 
+func (fakePrograms) NewErrors(_ string, trial time.Duration, served []string) []api.NewError {
+	return []api.NewError{{Evidence: fmt.Sprint(trial, served)}}
+}
+
 func TestProgramRoutes(t *testing.T) {
 	t.Parallel()
 	for _, refusal := range []error{nil, errs.ErrRefused} {
@@ -23,6 +29,13 @@ func TestProgramRoutes(t *testing.T) {
 		client := api.Client{BaseURL: serve(t, ServerOptions{Backend: backend})}
 		if program, err := client.Program(t.Context()); err != nil || !program.InGo {
 			t.Errorf("the program is %+v, %v", program, err)
+		}
+		found, err := client.NewErrors(t.Context(), time.Minute, []string{"a", "b"})
+		if err != nil || found[0].Evidence != "1m0s [a b]" {
+			t.Errorf("the new errors are %+v, %v", found, err)
+		}
+		if _, err := client.NewErrors(t.Context(), -time.Second, nil); !errors.Is(err, errs.ErrBadRequest) {
+			t.Errorf("a negative trial gives %v", err)
 		}
 		if err := client.MeetRequirements(t.Context()); !errors.Is(err, refusal) {
 			t.Errorf("got %v, want %v", err, refusal)

@@ -95,6 +95,7 @@ func (s *Server) routes() []route {
 		{"GET /config", fsm.AdminRead, getConfig},
 		{"PUT /config", fsm.AdminOperate, putConfig},
 		{"GET /program", fsm.AdminRead, programRoutes{b.Programs}.get},
+		{"GET /program/new-errors", fsm.AdminRead, programRoutes{b.Programs}.newErrors},
 		{"POST /program/requirements", fsm.AdminOperate, programRoutes{b.Programs}.meetRequirements},
 		{"POST /alert-webhook", fsm.AdminAll, webhookRoutes(s.log).set},
 		{"DELETE /alert-webhook", fsm.AdminAll, webhookRoutes(s.log).drop},

@@ -335,7 +335,7 @@ func TestRoutes(t *testing.T) {
 func TestEveryRouteIsAsked(t *testing.T) {
 	t.Parallel()
 	s := &Server{}
-	if n := len(s.routes()); n != 122 {
+	if n := len(s.routes()); n != 123 {
 		t.Errorf("%d routes: add the new one to TestRoutes, then here", n)
 	}
 }

@@ -117,7 +117,8 @@ func (a deployCommands) deploy() *cobra.Command {
 			"also allows the release to move or remove such files")
 	yes := fs.Bool("yes", false,
 		"deploy although the folder has the Discord token of another bot, as of one for tests, or another project's id")
-	watch := fs.Duration("watch", 0, "how long to watch the release for crashes, at most until its trial ends")
+	watch := fs.Duration("watch", 0, "how long to watch the release for crashes, at most until its trial ends; "+
+		"a bot in Go is watched for new errors too")
 	addWaitFlags(fs)
 	return a.deploying(c, func(ctx context.Context, n *anyNode, args []string) (any, error) {
 		var err error

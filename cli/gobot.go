@@ -142,7 +142,7 @@ func withExitCodeOfDeploy(err error) error {
 	switch {
 	case errors.Is(err, setup.ErrBuild):
 		code = exitInstallFailed
-	case errors.Is(err, setup.ErrCrash):
+	case errors.Is(err, setup.ErrCrash), errors.Is(err, setup.ErrFailing):
 		code = exitCrashed
 	case errors.Is(err, setup.ErrStart):
 		code = exitStartFailed

@@ -139,7 +139,10 @@ type running struct {
 func (a *starter) start(ctx context.Context, c *startConfig) error {
 	signals, stopSignals := a.signals()
 	defer stopSignals()
-	r := &running{log: a.logger(c), fatal: make(chan error, 1), host: a.o.Host, drain: c.node.HandlerDrainTimeout}
+	c.node.Logger = a.logger(c)
+	r := &running{
+		log: c.node.LoggerWithID(), fatal: make(chan error, 1), host: a.o.Host, drain: c.node.HandlerDrainTimeout,
+	}
 	c.logNotes(r.log)
 	var heap int64
 	var isLocked bool
@@ -185,7 +188,6 @@ func (r *running) begin(c *startConfig) (err error) {
 
 func (r *running) processOptions(c *startConfig) process.Options {
 	n := c.node
-	n.Logger = r.log
 	n.Fatal = r.die
 	n.CaptureCrashes = r.host == nil
 	n.Inspect = c.self.files

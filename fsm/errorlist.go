@@ -39,7 +39,7 @@ type ErrorGroup struct {
 	Guilds, Users Distinct
 	Events        []FailedEvent // the newest comes last
 	Alerted       bool
-	// ByRelease is set for an error that a worker's listener has thrown or logged. The latest release comes last.
+	// ByRelease is set for an error that the bot's own code may have caused. The latest release comes last.
 	ByRelease []ReleaseUsers
 }
 

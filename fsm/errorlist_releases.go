@@ -2,7 +2,8 @@ package fsm
 
 import "slices"
 
-// A group of errors counts its users for each release of a worker. A canary is judged by these counts.
+// A group of errors counts its users for each release of a worker, or each build of a Go program. A new one is judged
+// by these counts.
 
 // ReleaseUsers counts the users who have met an error in one release.
 type ReleaseUsers struct {

@@ -97,7 +97,7 @@ func New(o Options) (_ *Node, err error) {
 	if err := o.validate(); err != nil {
 		return nil, err
 	}
-	n := &Node{o: o, log: o.Logger.With(zap.String("node", o.ID)), started: time.Now(), backlog: make(backlogWatch, 1)}
+	n := &Node{o: o, log: o.LoggerWithID(), started: time.Now(), backlog: make(backlogWatch, 1)}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.clock = newClock(n)
 	defer func() {

@@ -225,6 +225,10 @@ type Options struct {
 	Fatal func(error)
 }
 
+// LoggerWithID returns the logger for all lines of the node's process. Their first field is the node's id, by which
+// `botnode logs` tells them from the lines of a Go bot's own logger.
+func (o *Options) LoggerWithID() *zap.Logger { return o.Logger.With(zap.String("node", o.ID)) }
+
 // ErrNoToken is returned by New for a bot without a token, if the cluster can't supply one either.
 var ErrNoToken = errors.New("no bot token: set BOTNODE_TOKEN or DISCORD_TOKEN, or pass --token-file. " +
 	"If the cluster uses TLS, you can instead store the token with `botnode bot-token set`")

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
@@ -28,9 +29,30 @@ func (v programsView) own(bot string) *Bot {
 // Program implements admin.Programs.
 func (v programsView) Program(bot string) (p api.Program) {
 	if own := v.own(bot); own != nil && own.InGo && !own.HasWorker {
-		_, _ = v.n.Bot(bot, func(b *fsm.Bot) { p.InGo = !hasWorker(b) }) // a bot that is gone has no program
+		v.n.View(func(s *fsm.State) {
+			if b := s.Bot(bot); b != nil { // a bot that is gone has no program
+				p.InGo = !hasWorker(b)
+				p.StrandedTimers = strandedTimers(s, b, own.Timers)
+			}
+		})
 	}
 	return p
+}
+
+// strandedTimers counts a bot's pending timers whose function isn't among some, by function.
+func strandedTimers(s *fsm.State, b *fsm.Bot, functions []string) map[string]int {
+	counts := map[string]int{}
+	for function, pending := range s.TimerFunctions(b) {
+		if !slices.Contains(functions, function) {
+			counts[function] = pending.Waiting
+		}
+	}
+	return counts
+}
+
+// NewErrors implements admin.Programs.
+func (v programsView) NewErrors(bot string, trial time.Duration, served []string) []api.NewError {
+	return v.n.errorList.NewErrors(bot, time.Now().Add(-trial), served)
 }
 
 func hasWorker(b *fsm.Bot) bool {

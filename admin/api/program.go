@@ -1,11 +1,17 @@
 package api
 
-import "context"
+import (
+	"context"
+	"net/url"
+	"time"
+)
 
 // Program describes the code that a node runs for a bot.
 type Program struct {
 	// InGo says that the node is the bot's own binary, made with the Go framework, and that the bot has no worker.
 	InGo bool `json:"in_go"`
+	// StrandedTimers counts the pending timers whose function the program lacks, by that function's name.
+	StrandedTimers map[string]int `json:"stranded_timers,omitempty"`
 }
 
 // Program describes the code that the node runs for the bot.
@@ -17,4 +23,17 @@ func (c *Client) Program(ctx context.Context) (out Program, err error) {
 // returns when all sessions have those intents, and is refused if Discord doesn't allow one.
 func (c *Client) MeetRequirements(ctx context.Context) error {
 	return c.post(ctx, "/program/requirements", struct{}{}, nil)
+}
+
+// NewError is a group of errors that several users have met in the node's build of a bot in Go, and that no earlier
+// build has had for a day.
+type NewError struct {
+	ID       string `json:"id"` // as ErrorGroup.ID
+	Evidence string `json:"evidence"`
+}
+
+// NewErrors judges the node's build as a worker's canary is judged. trial is how long ago its deploy began, and served
+// names the earlier builds to compare it with.
+func (c *Client) NewErrors(ctx context.Context, trial time.Duration, served []string) (out []NewError, err error) {
+	return out, c.get(ctx, "/program/new-errors", url.Values{"trial": {trial.String()}, "served": served}, &out)
 }

@@ -19,15 +19,16 @@ import (
 
 // The ways in which a new version of a bot in Go fails.
 var (
-	ErrBuild = errors.New("the bot can't be built")
-	ErrStart = errors.New("the bot doesn't start")
-	ErrCrash = errors.New("the bot has crashed")
+	ErrBuild   = errors.New("the bot can't be built")
+	ErrStart   = errors.New("the bot doesn't start")
+	ErrCrash   = errors.New("the bot has crashed")
+	ErrFailing = errors.New("the new build fails for its users")
 )
 
 // GoBot is a bot of the Go framework that setup has installed. Its methods need ssh, but no node that works.
 type GoBot struct {
 	r *run
-	// Watch is how long a change is watched for crashes, after all nodes have got ready with it.
+	// Watch is how long a change is watched for crashes and new errors, after all nodes have got ready with it.
 	Watch time.Duration
 }
 
@@ -130,6 +131,9 @@ func (b *GoBot) Deploy(ctx context.Context) error {
 	}
 	built, err := b.r.buildFolder(ctx, f.reached())
 	if err != nil {
+		return err
+	}
+	if err := b.r.checkStub(ctx, f.reached()); err != nil {
 		return err
 	}
 	return b.change(ctx, f.accepted().withBuild(built))

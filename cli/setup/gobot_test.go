@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/botnode/botnode/admin/api"
 )
 
 func buildNamed(name string) goBuild {
@@ -163,6 +165,29 @@ func TestUsesFramework(t *testing.T) {
 			os.WriteFile(filepath.Join(root, "go.mod"), []byte(tt.goMod), 0o600))
 		if got := usesFramework(dir); got != tt.want || err != nil {
 			t.Errorf("%s with %q: got %t, %v", tt.file, tt.goMod, got, err)
+		}
+	}
+}
+
+func TestAnErrorHasToLastToFailABuild(t *testing.T) {
+	t.Parallel()
+	first := api.NewError{ID: "1", Evidence: "first"}
+	second := api.NewError{ID: "2", Evidence: "second"}
+	suspected := suspicions{}
+	for _, tt := range []struct {
+		at         time.Duration
+		found      []api.NewError
+		isWatching bool
+		want       string
+	}{
+		{0, []api.NewError{first}, true, ""},
+		{time.Second, nil, true, ""}, // an old build has had it too
+		{suspicionTime, []api.NewError{first}, true, ""},
+		{suspicionTime + time.Second, []api.NewError{second, first}, false, ""},
+		{4 * suspicionTime, []api.NewError{second, first}, false, "first"},
+	} {
+		if got := suspected.judge(tt.found, time.Time{}.Add(tt.at), tt.isWatching); got != tt.want {
+			t.Errorf("after %s: got %q, want %q", tt.at, got, tt.want)
 		}
 	}
 }

@@ -110,7 +110,7 @@ func buildGoBot(ctx context.Context, dir, arch string) ([]byte, error) {
 	}
 	if said, err := cmd.CombinedOutput(); err != nil {
 		err = fmt.Errorf("%w: go build: %w\n%s", ErrBuild, err, bytes.TrimSpace(said))
-		return nil, errs.WithHint(err, "nothing was changed on the hosts")
+		return nil, errs.WithHint(err, hintOfFailedBuild(ctx, dir, cmd.Env))
 	}
 	if _, err := buildinfo.ReadFile(file); err != nil {
 		return nil, errs.WithHint(fmt.Errorf("%w: %s isn't a package main", ErrBuild, dir), hintMainPackage)

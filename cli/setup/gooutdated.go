@@ -30,7 +30,7 @@ func (b *GoBot) checkHosts() error {
 }
 
 func (f *facts) withoutMajority(reached int, cause error) error {
-	err := fmt.Errorf("%w; only %d of %d hosts are left, and a change needs a majority", cause, reached, len(f.machines))
+	err := fmt.Errorf("%w; only %d of %d hosts are left, which is no majority", cause, reached, len(f.machines))
 	return errs.WithHint(err, "bring a host back, and run the command again. For hosts that are lost for good, "+
 		"`botnode setup --remove HOST` says what to do")
 }

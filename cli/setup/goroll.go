@@ -31,6 +31,7 @@ const (
 type rolling struct {
 	*run
 	nodes []*goNode
+	began time.Time
 	// target is what the nodes are restarted with.
 	target *goTarget
 	// isTrial says that the target is new: a crash ends the rolling restart, and the program gets its intents.
@@ -48,7 +49,7 @@ type rolling struct {
 
 // newRolling returns a rolling restart in which the nodes of all hosts that were reached are due.
 func newRolling(r *run) *rolling {
-	g := &rolling{run: r}
+	g := &rolling{run: r, began: time.Now()}
 	for _, m := range r.found.reached() {
 		g.nodes = append(g.nodes, &goNode{machine: m, isDue: true})
 	}
@@ -194,20 +195,4 @@ func (r *run) meetRequirements(ctx context.Context, at *goNode) (refusal error) 
 		r.printf("note: %s; `botnode status` shows whether the bot has its intents\n", err.Error())
 	}
 	return refusal
-}
-
-// watch returns an error if a node crashes within some time.
-func (g *rolling) watch(ctx context.Context, duration time.Duration) error {
-	for end := time.Now().Add(duration); time.Now().Before(end); {
-		if err := pause.For(ctx, observeEvery); err != nil {
-			return err
-		}
-		if err := g.observeAll(ctx); err != nil {
-			return err
-		}
-		if g.failed != nil {
-			return fmt.Errorf("%w on %s", ErrCrash, g.failed.host)
-		}
-	}
-	return nil
 }

@@ -81,8 +81,10 @@ func (r *run) lookAtGo(ctx context.Context, f *facts) (err error) {
 		if err := f.addEnvFile(); err != nil {
 			return err
 		}
-		f.goBuild, err = r.buildFolder(ctx, f.wanted())
-		return err
+		if f.goBuild, err = r.buildFolder(ctx, f.wanted()); err != nil {
+			return err
+		}
+		return r.checkStub(ctx, nil)
 	}
 	if first := f.firstRecord(); first == nil || first.Go == nil { // the plan refuses those hosts
 		return ctx.Err()

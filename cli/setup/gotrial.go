@@ -34,7 +34,7 @@ func (b *GoBot) change(ctx context.Context, target goTarget) error {
 			err = trial.reachAll(ctx) // a host may have been lost meanwhile
 		}
 	}
-	if errors.Is(err, ErrStart) || errors.Is(err, ErrCrash) {
+	if errors.Is(err, ErrStart) || errors.Is(err, ErrCrash) || errors.Is(err, ErrFailing) {
 		return trial.putBack(ctx, err)
 	}
 	if err == nil {
@@ -47,6 +47,7 @@ func (b *GoBot) change(ctx context.Context, target goTarget) error {
 		return withRetryHint(err)
 	}
 	r.printf("%s run build %s\n", trial.describeNodes(), target.Build.Name)
+	trial.noteStrandedTimers(ctx)
 	if trial.nodes[0].status.RulesHeld {
 		r.printf("note: this build has a newer botnode. The data keeps its old format, so that you can roll back, " +
 			"until you run `botnode upgrade finalize`\n")

@@ -35,7 +35,7 @@ func (p *Process) openCopier() node.Metrics {
 	backups := p.o.Node.Backup
 	c := &copier{Copier: offsite.New(offsite.Options{
 		Target: *p.o.Offsite, Dir: backups.Dir, Keep: backups.Keep, Daily: backups.Daily,
-		Retry: min(time.Minute, backups.Every), Stall: copyStall, Log: p.o.Node.Logger,
+		Retry: min(time.Minute, backups.Every), Stall: copyStall, Log: p.o.Node.LoggerWithID(),
 		Cluster: func() string { return p.node.ClusterID() },
 		Holds:   func(ctx context.Context, name string) { p.node.NoteBackupInS3(ctx, name) },
 		Copied:  func() { p.meter.BackupCopied(nil) },

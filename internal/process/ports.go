@@ -58,7 +58,7 @@ func (p *Process) listen(server, flagPrefix string, e Endpoint, mayExpose bool) 
 	if e.CertFile == "" {
 		return port{listener: ln}, nil
 	}
-	cert, err := certfile.Load(e.CertFile, e.KeyFile, p.o.Node.Logger.Named(server))
+	cert, err := certfile.Load(e.CertFile, e.KeyFile, p.o.Node.LoggerWithID().Named(server))
 	if err != nil {
 		return port{}, fmt.Errorf("%s-tls-cert: %w", flagPrefix, err)
 	}

@@ -16,7 +16,7 @@ func (p *Process) openProxy() error {
 	p.proxyOptions = proxy.Options{
 		Listener: p.proxyPort.listener, TLS: p.proxyPort.cert != nil, PublicURL: p.o.ProxyURL,
 		Backend: p.node, Stories: p.node.Recorder(), Errors: p.node.ErrorRecorder(), Hide: p.node.Hide,
-		Output: p.node.OutputRecorder(), CallNode: p.node.SendWorkerMessages, Logger: p.o.Node.Logger.Named("proxy"),
+		Output: p.node.OutputRecorder(), CallNode: p.node.SendWorkerMessages, Logger: p.node.Logger().Named("proxy"),
 		LeadsAlone: p.node.LeadsAlone,
 	}
 	if p.meter != nil {

@@ -60,6 +60,9 @@ func (c *Collector) groupOf(f failure, r *story.Record, run *story.Run) fsm.Erro
 	g.Nodes = []string{c.Node}
 	if !ofWorker(run) {
 		g.Version = c.Version
+		for i := range g.ByRelease {
+			g.ByRelease[i].Release = fsm.BuildNumber(c.Version)
+		}
 	}
 	if c.KeepEvents && r.Event.Pos != 0 {
 		g.Events = []fsm.FailedEvent{c.failedEvent(r, *run)}

@@ -36,7 +36,7 @@ type failure struct {
 	text  string
 	cause string // what distinguishes it from other errors at the same place in the code
 	stack stack.Stack
-	// isOfListener means that a worker's listener has thrown or logged the error, and that its code may be the cause.
+	// isOfListener means that a listener or a Go handler has had the error, and that its code may be the cause.
 	isOfListener bool
 }
 
@@ -75,7 +75,7 @@ func failuresOf(r *story.Run) (all []failure) {
 	if q := quotedRefusal(r.Err, r); failed && q != nil {
 		f := refusal(q, r)
 		f.text = r.Err
-		f.isOfListener = ofWorker(r) && mayBeFaultOfCode(q)
+		f.isOfListener = mayBeFaultOfCode(q)
 		if f.stack == nil {
 			f.stack = r.Stack
 		}
@@ -171,6 +171,7 @@ var class = regexp.MustCompile(`^(?:\w+\.)*([A-Z]\w*)(?: ?\[\w+\])?(?::|$)`)
 // thrown.
 func thrown(r *story.Run) failure {
 	f := failure{kind: api.ErrorFailed, title: "Error", text: r.Err, cause: causeOf(r.Err), stack: r.Stack}
+	f.isOfListener = true
 	if !ofWorker(r) {
 		// A last attempt ends as DeadLetter whatever its cause, so only the text tells of a panic.
 		if strings.HasPrefix(r.Err, "panic: ") {
@@ -180,7 +181,6 @@ func thrown(r *story.Run) failure {
 		return f
 	}
 	f.title = classOf(r.Err)
-	f.isOfListener = true
 	if r.End == story.TimedOut {
 		f.title = "A listener took longer than --worker-event-timeout"
 	}

@@ -40,6 +40,25 @@ func (c *Collector) Recent(since time.Time) map[string]int {
 	return counts
 }
 
+// NewErrors returns the groups that speak against this node's version of a Go program, whose trial began at a time.
+// served names the versions to compare it with.
+func (c *Collector) NewErrors(bot string, began time.Time, served []string) []api.NewError {
+	hasServedBefore := func(number uint64) bool {
+		return slices.ContainsFunc(served, func(version string) bool {
+			return version != c.Version && fsm.BuildNumber(version) == number
+		})
+	}
+	trial := fsm.ErrorTrial{
+		Release: fsm.BuildNumber(c.Version), Began: began.UnixMilli(), HasServedBefore: hasServedBefore,
+	}
+	lists, _ := c.lists()
+	found := []api.NewError{}
+	for _, e := range lists[bot].NewErrors(trial) {
+		found = append(found, api.NewError(e))
+	}
+	return found
+}
+
 // logCodes are the codes under which the log has the kinds of error.
 var logCodes = map[string]string{
 	api.ErrorFailed: "handler_failed", api.ErrorPanicked: "handler_panicked",
@@ -81,7 +100,9 @@ func describe(bot string, g *fsm.ErrorGroup, generation uint64) api.ErrorGroup {
 
 func usersByRelease(g *fsm.ErrorGroup) (counts []api.ReleaseUsers) {
 	for _, in := range g.ByRelease {
-		counts = append(counts, api.ReleaseUsers{Release: in.Release, Users: in.Users.Count(), LastMS: in.Last})
+		if !in.IsOfBuild() {
+			counts = append(counts, api.ReleaseUsers{Release: in.Release, Users: in.Users.Count(), LastMS: in.Last})
+		}
 	}
 	slices.SortFunc(counts, func(a, b api.ReleaseUsers) int { return cmp.Compare(b.Release, a.Release) })
 	return counts

@@ -47,8 +47,9 @@ func uptimeGuards() []guard {
 		},
 		{
 			name: "uptime/old-error", protects: "An error that the old release has had rolls no canary back.",
-			file: "worker/protocol/canary.go",
-			cut:  " || j.oldReleaseHasHad(b, g)",
+			file: "fsm/errorlist_trial.go",
+			cut:  " || t.oldReleaseHasHad(l, g)",
+			pkg:  "worker/protocol",
 			with: "",
 			test: "TestVerdictOfACanary",
 		},

@@ -60,19 +60,19 @@ func (j *canary) suspectCommands(list *botInteractions) (suspicions []suspicion)
 			cmd.works = true
 			cmd.uses = nil
 		}
-		if len(cmd.uses) < severalUsers || list.lateCommands[cmd.hash] {
+		if len(cmd.uses) < fsm.SeveralUsers || list.lateCommands[cmd.hash] {
 			continue
 		}
 		wait := suspicionTime
 		if slices.ContainsFunc(cmd.uses, func(use *Event) bool { return use.interaction.Answered() }) {
 			wait = deferredSuspicionTime
 		}
-		first := cmd.uses[:severalUsers]
+		first := cmd.uses[:fsm.SeveralUsers]
 		name := origin.TypedCommand(first[0].interaction.Name)
 		suspicions = append(suspicions, suspicion{
 			evidence: fmt.Sprintf("%d users have waited over %v for an answer to %s, and nobody has got one; "+
 				"no user of the old release has had to wait", len(first), wait, name),
-			failsAt: first[severalUsers-1].begunAt + wait, unanswered: first,
+			failsAt: first[fsm.SeveralUsers-1].begunAt + wait, unanswered: first,
 		})
 	}
 	return suspicions

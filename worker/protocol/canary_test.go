@@ -124,7 +124,7 @@ func TestVerdictOfACanary(t *testing.T) {
 		"that was over a day ago": {
 			before: []step{func(c *canaryRig) {
 				c.fail(1, "work/a.js", "broken", 9)
-				c.now += oldErrorsCountFor
+				c.now += 24 * time.Hour
 			}},
 			during: []step{threeFail}, evidence: "3 users", seconds: 10,
 		},

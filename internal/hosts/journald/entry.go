@@ -3,6 +3,7 @@ package journald
 import (
 	"encoding/json"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -43,7 +44,7 @@ const ProgramLogger = "program"
 
 // parse reads a line of `journalctl --output json`. ok is false for the node's lines below the level warn, and for
 // those of systemd that tell of no start or end.
-func parse(line []byte) (e Entry, ok bool) {
+func parse(line []byte, node string) (e Entry, ok bool) {
 	var record struct {
 		Cursor    string          `json:"__CURSOR"`
 		Micros    int64           `json:"__REALTIME_TIMESTAMP,string"`
@@ -68,21 +69,25 @@ func parse(line []byte) (e Entry, ok bool) {
 		}
 		return e, ok
 	}
+	if head := nodeLineHead.FindStringSubmatch(e.Text); head == nil || head[1] != node {
+		return e, true
+	}
 	ok = e.readNodeLine()
 	return e, ok
 }
 
-// readNodeLine turns the JSON of the node's logger into words, and leaves any other text as it is. It reports whether
-// the line is wanted.
+// nodeLineHead matches how each line of a node's logger begins, and captures the node's id. All other lines are the
+// program's, whatever their format.
+var nodeLineHead = regexp.MustCompile(
+	`^\{"level":"\w+","ts":"[^"]+",(?:"logger":"[^"]*",)?"msg":"(?:[^"\\]|\\.)*","node":"([^"]*)"`)
+
+// readNodeLine turns the JSON of the node's logger into words. It reports whether the line is wanted.
 func (e *Entry) readNodeLine() bool {
 	var fields map[string]json.RawMessage
-	var head struct{ Level, TS, Logger, Msg string }
+	var head struct{ Level, Logger, Msg string }
 	text := []byte(e.Text)
 	if json.Unmarshal(text, &fields) != nil || json.Unmarshal(text, &head) != nil {
-		return true
-	}
-	if _, err := time.Parse(time.RFC3339Nano, head.TS); err != nil || head.Level == "" {
-		return true
+		return true // journald has split a very long line
 	}
 	words := []string{strings.ToUpper(head.Level), head.Msg}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {

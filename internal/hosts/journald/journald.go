@@ -20,6 +20,8 @@ const maxRecord = 4 << 20
 type Query struct {
 	Host    ssh.Host
 	Service string
+	// Node is the id of the service's node, by which its own lines are recognized.
+	Node string
 	// Since and Until may be zero.
 	Since, Until time.Time
 	// After is the Cursor of the entry after which to begin, or "". It replaces Since.
@@ -72,7 +74,7 @@ func Read(ctx context.Context, q Query) iter.Seq2[Entry, error] {
 		records := bufio.NewScanner(output)
 		records.Buffer(nil, maxRecord)
 		for records.Scan() {
-			if entry, ok := parse(records.Bytes()); ok && !yield(entry, nil) {
+			if entry, ok := parse(records.Bytes(), q.Node); ok && !yield(entry, nil) {
 				return
 			}
 		}
