@@ -42,7 +42,7 @@ func (f *finder) rules() {
 func (f *finder) differentVersions() {
 	var versions groups
 	for _, node := range f.Status.Nodes {
-		if node.Alive {
+		if node.Alive && !node.Outdated { // an outdated node has a problem of its own
 			versions.add(node.Version, node.ID)
 		}
 	}

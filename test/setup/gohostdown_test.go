@@ -15,9 +15,10 @@ import (
 // awaitNodeC waits until the status has c alive and caught up, and as wanted.
 func (s goSite) awaitNodeC(what string, isAsWanted func(api.Node) bool) {
 	s.t.Helper()
+	const status = `botnode status --json 2>/dev/null | tr -d " \n"`
 	wait.For(s.t, what, func() error {
 		var st api.Status
-		if err := json.Unmarshal([]byte(s.run(0, "botnode status --json 2>/dev/null || true")), &st); err != nil {
+		if err := json.Unmarshal([]byte(s.run(0, status)), &st); err != nil {
 			return err
 		}
 		c := st.Nodes[2]
