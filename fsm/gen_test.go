@@ -602,10 +602,16 @@ func (g *gen) entry(b *Bot, sh *Shard) Command {
 	if g.n("fail", 0, 2) == 0 {
 		return &Fail{Bot: b.Name, Shard: sh.Key, Pos: e.Pos, Runner: runner, Attempts: e.Attempts, Retries: uint32(g.near(uint64(e.Retries))), Alone: g.n("alone", 0, 2) == 0, Failed: g.failed(e)}
 	}
-	return &Done{
+	d := &Done{
 		Bot: b.Name, Shard: sh.Key, Pos: e.Pos, Handler: oneOf(g, "handler", append([]string{"log", "ping"}, e.Handlers...)),
 		Runner: runner, Reads: []KVRead{{Key: key, Version: g.near(item.Version)}}, Ranges: g.ranges(b), Writes: []KVChange{change},
 	}
+	if e.Pos%3 == 0 { // a link of a chain
+		d.Reads = nil
+		d.Link.After = []RunID{{Shard: sh.Key, Pos: e.Pos - 1, Handler: d.Handler}}
+		d.Link.Reads = []KVContent{{Key: key, Sum: ContentSum(item.Version > 0, item.Value, item.Expires)}}
+	}
+	return d
 }
 
 // remember draws an answer for an entry, which may be nil.
