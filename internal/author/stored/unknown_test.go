@@ -13,7 +13,7 @@ type (
 		item   `json:"item,omitzero"`
 		Name   string `json:"name,omitempty"`
 		Secret string `json:"-"`
-		Quoted int    `json:"it's,omitempty"`
+		Quoted int    `json:"it's,omitempty"` //nolint:staticcheck // the invalid name is the subject
 	}
 	ownEncoding struct{ Name string }
 )
