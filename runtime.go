@@ -260,9 +260,10 @@ func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 	var c *Context
 	var attempt *rest.Attempt
 	failed := true
+	expired := false
 	defer func() { // also if the handler panics
 		if c != nil {
-			c.endRun(h, failed && mayRunAgainHere(d))
+			c.endRun(h, failed && !expired && mayRunAgainHere(d))
 		}
 		if failed {
 			keepAnswers(attempt)
@@ -295,6 +296,7 @@ func (rt *runtime) Handle(ctx context.Context, d shard.Delivery) shard.Outcome {
 		return c.run(h, func() error { return attempt.Wait(ctx) })
 	})
 	failed = !done
+	expired = out.Late
 	if done && out.Settle == nil {
 		attempt.Discard() // nothing can refuse this outcome
 	}

@@ -20,9 +20,6 @@ import (
 // clockLeads are by how much Discord's clock is ahead of the nodes'.
 var clockLeads = []time.Duration{0, time.Hour, -time.Hour, 2500 * time.Millisecond, -2500 * time.Millisecond}
 
-// noHeartbeats is a heartbeat interval. With the fault delay, a heartbeat's answer would hold up the event behind it.
-const noHeartbeats = 10000 * time.Hour
-
 // payments are a command, a click and a form, all of which payBot handles.
 var payments = []sim.Interact{
 	{Name: "pay"},
@@ -71,6 +68,14 @@ func (c *cluster) payEachWay() {
 	}
 }
 
+// payLate runs the command, and has the gateway hold it and the events behind it for so many milliseconds.
+func (c *cluster) payLate(ms int) {
+	c.inject(sim.Fault{Kind: "delay", MS: ms})
+	c.interact(payments[0])
+	c.pass(time.Millisecond)
+	c.inject(sim.Fault{Kind: "clear"})
+}
+
 // pass lets time pass on the virtual clock.
 func (c *cluster) pass(d time.Duration) { must(c.t, pause.For(c.ctx, d)) }
 
@@ -109,6 +114,10 @@ func TestInteractionsOfAnOutageTakeNoEffect(t *testing.T) {
 			c.restart("joe")
 			c.wantPaid(3)
 			c.wantCount("seen", 3)
+			c.pass(5 * time.Second)
+			if late := c.sim.Ledger().Summary().Interactions.Late; late > 2*len(payments) {
+				t.Errorf("%d requests for expired interactions, want at most one for each handler", late)
+			}
 
 			c.payEachWay()
 			c.wantPaid(6)
@@ -120,14 +129,13 @@ func TestInteractionsOfAnOutageTakeNoEffect(t *testing.T) {
 // TestALateInteractionIsPaidOnlyIfItIsAnswered tries ages around the deadline, which Discord's whole seconds can't tell
 // apart.
 func TestALateInteractionIsPaidOnlyIfItIsAnswered(t *testing.T) {
-	for _, lead := range append(clockLeads[1:3:3], 900*time.Millisecond, -900*time.Millisecond) {
+	const half = 500 * time.Millisecond
+	for _, lead := range []time.Duration{half, -half, time.Hour + half, -time.Hour - half} {
 		simtest.Sub(t, fmt.Sprint("Discord's clock leads by ", lead), func(t *testing.T) {
-			discord := sim.Options{ClockLead: lead, HeartbeatInterval: noHeartbeats}
-			c := start(t, payBot(atOnce), setup{discord: discord})
+			c := start(t, payBot(atOnce), setup{discord: sim.Options{ClockLead: lead}})
 			inTime := 0
 			for _, ms := range []int{3050, 2900, 1000, 3400, 2000, 2600, 3900} {
-				c.inject(sim.Fault{Kind: "delay", MS: ms})
-				c.interact(payments[0])
+				c.payLate(ms)
 				c.pass(5 * time.Second)
 				if ms < 3000 {
 					inTime++
@@ -200,17 +208,13 @@ func TestAnInteractionThatAnOutageHasInterrupted(t *testing.T) {
 func TestAnInteractionThatExpiresInABacklogTakesNoEffect(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		slow := func(i *botnode.Interaction) error { return pause.For(i, time.Second) }
-		bot := payBot(slow, botnode.InOrder(botnode.ByGuild))
-		c := start(t, bot, setup{discord: sim.Options{HeartbeatInterval: noHeartbeats}})
-		// Behind this click, the node reads the commands when half of their time is over.
-		c.inject(sim.Fault{Kind: "delay", MS: 750})
-		c.interact(payments[1])
-		c.pass(time.Millisecond)
-		for range 5 {
+		c := start(t, payBot(slow, botnode.InOrder(botnode.ByGuild)), setup{})
+		c.payLate(1500) // the node reads all commands when half of their time is over
+		for range 4 {
 			c.interact(payments[0])
 		}
 		c.pass(10 * time.Second)
-		c.wantPaid(1 + 2)
+		c.wantPaid(2)
 	})
 }
 
