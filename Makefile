@@ -12,13 +12,19 @@ demo: build
 # time. The nodes that are run as processes collect theirs as they do in production.
 check test test-overlapping test-short test-long test-race test-race-all build-race lint: export GOGC ?= 400
 
+# The tests of botnodesql use the system's SQLite where it is: the driver's own copy takes
+# minutes to compile.
+SQLITE = $(if $(wildcard /usr/include/sqlite3.h),libsqlite3)
+
 # The short tests take less time than their compilation, which is two fifths cheaper without inlining and data for
 # debuggers. The standard library keeps its flags, and so do the packages whose tests count allocations. GOFLAGS also
 # reaches the builds that tests start.
 MODULE = github.com/botnode/botnode
 INLINED = $(MODULE)/cache/... $(MODULE)/discord/gateway $(MODULE)/internal/events/...
 QUICK_BUILD = '-gcflags=all=-l -dwarf=false' $(INLINED:%=-gcflags=%=-dwarf=false) -gcflags=std=
-check test test-overlapping test-short: export GOFLAGS := $(QUICK_BUILD) $(shell go env GOFLAGS)
+# A program without C code links a sixth faster. With these tags it looks up hosts and users in Go, as a release does.
+QUICK_LINK = -tags=netgo,osusergo,$(SQLITE)
+check test test-overlapping test-short: export GOFLAGS := $(QUICK_BUILD) $(QUICK_LINK) $(shell go env GOFLAGS)
 
 # What a change needs: `make check`, or `make check BASE=COMMIT` for all that differs from a commit.
 check:
@@ -31,14 +37,10 @@ TEST = tools/tool gotestsum --format pkgname --format-hide-empty-pkg -- -vet=off
 PACKAGES = ./test/scenario ./test/integration ./test/manual ./test/chaos ./test/model ./test/scenario/author \
 	./worker/... ./node ./shard/... ./proxy ./cli/... ./fsm . ./internal/testkit/layout ./test/... ./...
 
-# The tests of botnodesql use the system's SQLite where it is: the driver's own copy takes
-# minutes to compile.
-SQLITE = $(if $(wildcard /usr/include/sqlite3.h),-tags libsqlite3)
-
 # Packages run side by side, each on one thread: handing goroutines from thread to thread would take a quarter of the
 # time. The long form runs goroutines truly in parallel. The first command builds gotestsum, on all cores.
 SHORT = tools/tool gotestsum --version >/dev/null && \
-	GOMAXPROCS=1 $(TEST) $(SQLITE) -short -timeout 20m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) -parallel 4
+	GOMAXPROCS=1 $(TEST) -short -timeout 20m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) -parallel 4
 
 # The packages in test/overlapping.txt, and those of them that it lists whole.
 OVERLAPPING = $(shell awk '/^\./ && !seen[$$1]++ { print $$1 }' test/overlapping.txt)
@@ -47,8 +49,9 @@ WHOLE = $(shell awk '/^\./ && NF == 1' test/overlapping.txt)
 # go test would also compile the packages that no test needs. A broken package stays in the list, and so fails the run.
 WITH_TESTS = {{if or .TestGoFiles .XTestGoFiles .Error}}{{.ImportPath}}{{end}}
 
+# A compiler's heap is small and short-lived, so here it collects garbage even less often than the tests.
 test:
-	@$(SHORT) -exec "bash '$(CURDIR)/tools/short-tests' first" \
+	@export GOGC=1200 && $(SHORT) -exec "env GOGC=$(GOGC) bash '$(CURDIR)/tools/short-tests' first" \
 		$(filter-out $(WHOLE:.%=$(MODULE)%),$(shell go list -e -find -f '$(WITH_TESTS)' $(PACKAGES)))
 	@echo "Not run here, since cheaper tests have their subjects (test/overlapping.txt): make test-overlapping"
 	@echo "What says 'long form' and names no command is run by: make test-long"
@@ -64,7 +67,7 @@ test-short:
 # The same tests in their long forms: more seeds, longer loads, older versions. WITHOUT=test/setup leaves that package
 # out. With -e a broken package stays in the list, and so fails the run.
 test-long:
-	$(TEST) $(SQLITE) -timeout 90m -p 2 $(filter-out %/$(WITHOUT),$(shell go list -e $(PACKAGES)))
+	$(TEST) -tags=$(SQLITE) -timeout 90m -p 2 $(filter-out %/$(WITHOUT),$(shell go list -e $(PACKAGES)))
 
 # The packages whose concurrency matters most, without those that start no goroutine and take long. The slowest
 # come first.

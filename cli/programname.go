@@ -30,7 +30,7 @@ func (p *printer) withProgramName(text string) string {
 	if p.unholdTaken {
 		text = strings.ReplaceAll(text, stockName+" unhold", stockName+" release")
 	}
-	if p.name == stockName || p.named == nil {
+	if p.name == stockName || p.named == nil || !strings.Contains(text, stockName) {
 		return text
 	}
 	return p.named.ReplaceAllString(text, strings.ReplaceAll(p.name, "$", "$$")+" $1")

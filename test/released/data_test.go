@@ -133,8 +133,26 @@ func unpack(t *testing.T, folder string) string {
 		}
 		f, err := os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 		must(t, err)
-		_, err = io.Copy(f, r)
-		must(t, errors.Join(err, f.Close()))
+		must(t, errors.Join(copyWithHoles(f, r), f.Truncate(h.Size), f.Close()))
+	}
+}
+
+// copyWithHoles skips the blocks that hold only zeros, as most of a log's preallocated segment does.
+func copyWithHoles(to io.WriterAt, from io.Reader) error {
+	block, zeros := make([]byte, 64<<10), make([]byte, 64<<10)
+	for offset := int64(0); ; offset += int64(len(block)) {
+		n, readErr := io.ReadFull(from, block)
+		if !bytes.Equal(block[:n], zeros[:n]) {
+			if _, err := to.WriteAt(block[:n], offset); err != nil {
+				return err
+			}
+		}
+		if errors.Is(readErr, io.EOF) || errors.Is(readErr, io.ErrUnexpectedEOF) {
+			return nil
+		}
+		if readErr != nil {
+			return readErr
+		}
 	}
 }
 

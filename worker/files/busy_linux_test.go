@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -185,6 +186,8 @@ func TestAWatchThatIsAddedAgainLosesNoEvent(t *testing.T) {
 	if testing.Short() {
 		commits = 5000
 	}
+	// On a single thread, each commit would wait until the adder is preempted.
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(max(2, runtime.GOMAXPROCS(0))))
 	d := newDatabase(t, "data", 0, "pragma journal_mode=off; pragma locking_mode=exclusive")
 	w := d.watcher()
 	ctx, stop := context.WithCancel(t.Context())
