@@ -1,6 +1,6 @@
 # The repository's chores. Each is one command that can be typed as well.
 .PHONY: build demo check test test-overlapping test-short test-long build-race test-race test-race-all lint
-.PHONY: test-clients test-workers test-browser test-packages bench load soak release image clean
+.PHONY: test-clients test-workers test-browser test-packages bench load soak release image clean gotestsum
 
 build:
 	go build -o bin/ ./cmd/...
@@ -17,11 +17,13 @@ check test test-overlapping test-short test-long test-race test-race-all build-r
 SQLITE = $(if $(wildcard /usr/include/sqlite3.h),libsqlite3)
 
 # The short tests take less time than their compilation, which is two fifths cheaper without inlining and data for
-# debuggers. The standard library keeps its flags, and so do the packages whose tests count allocations. GOFLAGS also
-# reaches the builds that tests start.
+# debuggers. Inlining stays where tests count allocations, and in the standard library, except for its large packages in
+# which tests spend little time. GOFLAGS also reaches the builds that tests start.
 MODULE = github.com/botnode/botnode
-INLINED = $(MODULE)/cache/... $(MODULE)/discord/gateway $(MODULE)/internal/events/...
-QUICK_BUILD = '-gcflags=all=-l -dwarf=false' $(INLINED:%=-gcflags=%=-dwarf=false) -gcflags=std=
+INLINED = std $(MODULE)/cache/... $(MODULE)/discord/gateway $(MODULE)/internal/events/...
+NOT_INLINED = net/http/... crypto/tls crypto/x509 go/... text/... html/... debug/... database/... encoding/xml
+QUICK_BUILD = '-gcflags=all=-l -dwarf=false' $(INLINED:%=-gcflags=%=-dwarf=false) \
+	$(NOT_INLINED:%='-gcflags=%=-l -dwarf=false')
 # A program without C code links a sixth faster. With these tags it looks up hosts and users in Go, as a release does.
 QUICK_LINK = -tags=netgo,osusergo,$(SQLITE)
 check test test-overlapping test-short: export GOFLAGS := $(QUICK_BUILD) $(QUICK_LINK) $(shell go env GOFLAGS)
@@ -31,16 +33,21 @@ check:
 	@.ci/check
 
 # gotestsum ends with the tests that were skipped, and why. `make lint` vets.
-TEST = tools/tool gotestsum --format pkgname --format-hide-empty-pkg -- -vet=off -count=1
+TEST = bin/tools/gotestsum --format pkgname --format-hide-empty-pkg -- -vet=off -count=1
+
+# Unlike `go tool`, this builds with the flags of the tests, and so shares the standard library with them.
+test test-overlapping test-short test-long test-race test-race-all: gotestsum
+gotestsum:
+	@go -C tools build -o ../bin/tools/ gotest.tools/gotestsum
 
 # The slowest packages start first, so that none of them runs alone at the end.
 PACKAGES = ./test/scenario ./test/integration ./test/manual ./test/chaos ./test/model ./test/scenario/author \
-	./worker/... ./node ./shard/... ./proxy ./cli/... ./fsm . ./internal/testkit/layout ./test/... ./...
+	./worker/... ./node ./shard/... ./proxy ./cli/... ./fsm . ./botnodesql ./disgobot ./internal/testkit/layout \
+	./test/... ./...
 
 # Packages run side by side, each on one thread: handing goroutines from thread to thread would take a quarter of the
-# time. The long form runs goroutines truly in parallel. The first command builds gotestsum, on all cores.
-SHORT = tools/tool gotestsum --version >/dev/null && \
-	GOMAXPROCS=1 $(TEST) -short -timeout 20m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) -parallel 4
+# time. The long form runs goroutines truly in parallel.
+SHORT = GOMAXPROCS=1 $(TEST) -short -timeout 20m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) -parallel 4
 
 # The packages in test/overlapping.txt, and those of them that it lists whole.
 OVERLAPPING = $(shell awk '/^\./ && !seen[$$1]++ { print $$1 }' test/overlapping.txt)
@@ -49,9 +56,8 @@ WHOLE = $(shell awk '/^\./ && NF == 1' test/overlapping.txt)
 # go test would also compile the packages that no test needs. A broken package stays in the list, and so fails the run.
 WITH_TESTS = {{if or .TestGoFiles .XTestGoFiles .Error}}{{.ImportPath}}{{end}}
 
-# A compiler's heap is small and short-lived, so here it collects garbage even less often than the tests.
 test:
-	@export GOGC=1200 && $(SHORT) -exec "env GOGC=$(GOGC) bash '$(CURDIR)/tools/short-tests' first" \
+	@$(SHORT) -exec "bash '$(CURDIR)/tools/short-tests' first" \
 		$(filter-out $(WHOLE:.%=$(MODULE)%),$(shell go list -e -find -f '$(WITH_TESTS)' $(PACKAGES)))
 	@echo "Not run here, since cheaper tests have their subjects (test/overlapping.txt): make test-overlapping"
 	@echo "What says 'long form' and names no command is run by: make test-long"
