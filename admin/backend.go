@@ -24,6 +24,7 @@ type Backend struct {
 	Backups  Backups
 	Upgrades Upgrades
 	Bots     Bots
+	Builds   Builds
 	Origins  Origins
 	History  History
 	Errors   ErrorList

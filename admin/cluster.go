@@ -25,8 +25,6 @@ type Member interface {
 type Nodes interface {
 	// Drain sets whether a node is kept free of shards.
 	Drain(ctx context.Context, id string, on bool) error
-	// MarkOutdated sets whether a node has missed a change of its program.
-	MarkOutdated(ctx context.Context, id string, on bool) error
 	// RemoveNode removes a node that is gone from the cluster; with force also one
 	// that is up.
 	RemoveNode(ctx context.Context, id string, force bool) error
@@ -114,14 +112,6 @@ func (r nodeRoutes) drain(on bool) func(*request) error {
 		ctx, cancel := q.command()
 		defer cancel()
 		return q.done(r.Drain(ctx, q.PathValue("id"), on))
-	}
-}
-
-func (r nodeRoutes) markOutdated(on bool) func(*request) error {
-	return func(q *request) error {
-		ctx, cancel := q.command()
-		defer cancel()
-		return q.done(r.MarkOutdated(ctx, q.PathValue("id"), on))
 	}
 }
 

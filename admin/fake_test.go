@@ -46,6 +46,7 @@ type fake struct {
 func (f *fake) backend() Backend {
 	return Backend{
 		Replica: f.r, Reporter: f, Member: f, Nodes: f, Placer: f, Sessions: f, Accounts: f, Secrets: f, Tokens: f, Backups: f,
+		Builds:   f,
 		Upgrades: f, Bots: f, Origins: f, History: f, Errors: f, Archive: f, Catalog: f,
 	}
 }

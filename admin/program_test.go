@@ -17,7 +17,7 @@ func (fakePrograms) Program(bot string) api.Program { return api.Program{InGo: b
 
 func (p fakePrograms) MeetRequirements(context.Context, string) error { return p.refusal }
 
-func (fakePrograms) NewErrors(_ string, trial time.Duration, served []string) []api.NewError {
+func (*fake) NewErrors(_ string, trial time.Duration, served []string) []api.NewError {
 	return []api.NewError{{Evidence: fmt.Sprint(trial, served)}}
 }
 

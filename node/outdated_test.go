@@ -40,11 +40,11 @@ func TestAnOutdatedNodeGivesUpAllWorkOfItsProgram(t *testing.T) {
 		}
 		has(1, true, 2)
 
-		must(t, l.Node("node2").Admin().Nodes.MarkOutdated(ctx, "node1", true))
+		must(t, l.Node("node2").Admin().Builds.MarkOutdated(ctx, "node1", true))
 		has(0, false, 0)
 		problem(ctx, t, l.Node("node2"), "node_outdated", "node1", "`botnode restart`")
 
-		must(t, l.Node("node2").Admin().Nodes.MarkOutdated(ctx, "node1", false))
+		must(t, l.Node("node2").Admin().Builds.MarkOutdated(ctx, "node1", false))
 		has(1, false, 1)
 	})
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/botnode/botnode/replica"
 )
 
-// programsView implements admin.Programs.
+// programsView implements admin.Programs and admin.Builds.
 type programsView struct{ n *Node }
 
 // own returns this node's description of a bot, or nil.
@@ -32,7 +32,7 @@ func (v programsView) Program(bot string) (p api.Program) {
 		v.n.View(func(s *fsm.State) {
 			if b := s.Bot(bot); b != nil { // a bot that is gone has no program
 				p.InGo = !hasWorker(b)
-				p.StrandedTimers = strandedTimers(s, b, own.Timers)
+				p.Timers = &api.ProgramTimers{Stranded: strandedTimers(s, b, own.Timers)}
 			}
 		})
 	}
@@ -50,7 +50,16 @@ func strandedTimers(s *fsm.State, b *fsm.Bot, functions []string) map[string]int
 	return counts
 }
 
-// NewErrors implements admin.Programs.
+// MarkOutdated implements admin.Builds.
+func (v programsView) MarkOutdated(ctx context.Context, id string, on bool) error {
+	if err := v.n.peers.CheckMember(id); err != nil {
+		return err
+	}
+	_, err := v.n.Command(ctx, &fsm.MarkOutdated{ID: id, On: on})
+	return err
+}
+
+// NewErrors implements admin.Builds.
 func (v programsView) NewErrors(bot string, trial time.Duration, served []string) []api.NewError {
 	return v.n.errorList.NewErrors(bot, time.Now().Add(-trial), served)
 }

@@ -10,8 +10,14 @@ import (
 type Program struct {
 	// InGo says that the node is the bot's own binary, made with the Go framework, and that the bot has no worker.
 	InGo bool `json:"in_go"`
-	// StrandedTimers counts the pending timers whose function the program lacks, by that function's name.
-	StrandedTimers map[string]int `json:"stranded_timers,omitempty"`
+	// Timers is nil unless the node is a Go bot's own binary, and from older versions.
+	Timers *ProgramTimers `json:"timers,omitempty"`
+}
+
+// ProgramTimers compares a bot's pending timers with a node's program.
+type ProgramTimers struct {
+	// Stranded counts the timers whose function the program lacks, by that function's name.
+	Stranded map[string]int `json:"stranded,omitempty"`
 }
 
 // Program describes the code that the node runs for the bot.

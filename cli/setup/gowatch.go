@@ -96,9 +96,12 @@ func (g *rolling) noteStrandedTimers(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
 	defer cancel()
 	program, _ := g.client(g.nodes[0].machine).Program(ctx) // the status says it too, once they are due
-	for _, function := range slices.Sorted(maps.Keys(program.StrandedTimers)) {
+	if program.Timers == nil {
+		return
+	}
+	for _, function := range slices.Sorted(maps.Keys(program.Timers.Stranded)) {
 		g.printf("note: this build has no timer function %q, which strands %s\n"+
 			"  register the function under that name too, and deploy again; or run `botnode timer cancel %s --all`\n",
-			function, plural.Of(program.StrandedTimers[function], "pending timer"), shellword.Quote(function))
+			function, plural.Of(program.Timers.Stranded[function], "pending timer"), shellword.Quote(function))
 	}
 }

@@ -32,15 +32,6 @@ func (n *Nodes) Drain(ctx context.Context, id string, on bool) error {
 	return err
 }
 
-// MarkOutdated sets whether a node has missed a change of its program.
-func (n *Nodes) MarkOutdated(ctx context.Context, id string, on bool) error {
-	if err := n.o.Peers.CheckMember(id); err != nil {
-		return err
-	}
-	_, err := n.o.State.Command(ctx, &fsm.MarkOutdated{ID: id, On: on})
-	return err
-}
-
 // RemoveNode removes a node. If that is this node, it leaves.
 func (n *Nodes) RemoveNode(ctx context.Context, id string, force bool) error {
 	if id == n.o.Raft.ID() {
