@@ -74,7 +74,7 @@ var crashingBot = testbot.Bot{Name: "crashing", New: func(p *testbot.Process) *b
 		return fmt.Errorf("returned from depth %d", descend(0))
 	})
 	add("log-fatal", func(*botnode.Interaction) error {
-		log.Fatalf("can't log in with %s", settings.Password)
+		log.Fatalf("can't log in with %s", settings.Password) //nolint:revive // the crash is the subject
 		return nil
 	})
 	add("exit", func(i *botnode.Interaction) error {
