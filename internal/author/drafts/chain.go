@@ -137,18 +137,17 @@ func (t *Txn) unfinishedPredecessors() (runs []fsm.RunID) {
 	return runs
 }
 
-// expectedContent returns what a key will hold at the transaction's commit, if that depends on a predecessor's write.
-func (t *Txn) expectedContent(key string) (content fsm.KVContent, found bool) {
+// expectedItem returns what a key will hold at the transaction's commit, if that depends on a predecessor's write.
+func (t *Txn) expectedItem(key string) (it item, found bool) {
 	if len(t.after) == 0 {
-		return content, false
+		return item{}, false
 	}
 	q := t.d.queues[key]
 	i := q.index(t)
 	for _, s := range slices.Backward(q.items[:i]) {
 		if _, wrote := s.txn.written(key); wrote {
-			it := q.before(i)
-			return fsm.KVContent{Key: key, Sum: fsm.ContentSum(it.exists, it.value, it.expires)}, true
+			return q.before(i), true
 		}
 	}
-	return content, false
+	return item{}, false
 }

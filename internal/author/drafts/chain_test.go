@@ -1,6 +1,7 @@
 package drafts
 
 import (
+	"errors"
 	"fmt"
 	"sync"
 	"testing"
@@ -155,4 +156,36 @@ func TestWritesWaitOnlyOnceForASlowClaim(t *testing.T) {
 			}
 		}
 	})
+}
+
+// An update whose key keeps changing while its function runs leaves the conflict to its commit.
+func TestLinkCommitsNoUpdateOfAStaleValue(t *testing.T) {
+	l := newLedger(t)
+	first := l.kv()
+	link := l.kv()
+	if err := errors.Join(first.Add("n", 1), first.BeforeRequest(), link.BeforeRequest()); err != nil {
+		t.Fatal(err)
+	}
+	additions := 0
+	_, err := update(link, "n", func(n *int) error {
+		*n++
+		if additions < maxUpdateTries {
+			additions++
+			l.write(fsm.KVChange{Key: "n", Add: 1}) // by another node
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	first.finish()
+	link.finish()
+	firstOut, _ := first.settle(t.Context())
+	firstOut.Proposed()
+	linkOut, _ := link.settle(t.Context())
+	codes := []fsm.Code{l.done(first.entry, firstOut).Code, l.done(link.entry, linkOut).Code}
+	if got, want := l.all()["n"], fmt.Sprint(additions+2); got != want {
+		t.Errorf("the key holds %s, want %s; commits: %v", got, want, codes)
+	}
 }

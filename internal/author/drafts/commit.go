@@ -97,8 +97,10 @@ func (t *Txn) prepareCommit() (out shard.Outcome, first *predecessor, ok bool) {
 			if !depends {
 				continue
 			}
-			if content, isDraft := t.expectedContent(key); isDraft {
-				out.Link.Reads = append(out.Link.Reads, content)
+			if it, isDraft := t.expectedItem(key); isDraft {
+				ok = ok && d.same(was, it) // an update may be queued with a stale read: see maxUpdateTries
+				sum := fsm.ContentSum(it.exists, it.value, it.expires)
+				out.Link.Reads = append(out.Link.Reads, fsm.KVContent{Key: key, Sum: sum})
 				continue
 			}
 			it, version := itemOf(b, key)
