@@ -13,7 +13,8 @@ const maxRecomputes = 100
 // settle waits until t can follow the transactions that must commit before it, and returns the outcome that t commits.
 // It returns false if the handler has to run again.
 func (t *Txn) settle(ctx context.Context) (shard.Outcome, bool) {
-	stop := t.startDelayTimer(ctx)
+	t.unwatchCommit()
+	stop := t.startDelayTimer(ctx, minDelay)
 	defer stop()
 	var wait longWait
 	defer wait.end()
@@ -24,11 +25,13 @@ func (t *Txn) settle(ctx context.Context) (shard.Outcome, bool) {
 			return shard.Outcome{Err: err}, true
 		}
 		if keyToClaim != "" {
+			t.watchCommit(ctx)
 			return t.claimOutcome(keyToClaim), true
 		}
 		changed := t.d.changed()
 		out, first, ok := t.prepareCommit() // first is a transaction that t has to wait for
 		if ok {
+			t.watchCommit(ctx)
 			return out, true
 		}
 		if first != nil {
@@ -54,7 +57,7 @@ func (t *Txn) settle(ctx context.Context) (shard.Outcome, bool) {
 
 // rerun is the Settle function of a transaction whose handler has to run again.
 func (t *Txn) rerun(ctx context.Context) (shard.Outcome, bool) {
-	defer t.startDelayTimer(ctx)()
+	defer t.startDelayTimer(ctx, minDelay)()
 	t.withdraw()
 	t.reportRerun()
 	if err := t.d.awaitRerun(ctx, t); err != nil {

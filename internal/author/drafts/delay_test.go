@@ -187,3 +187,17 @@ func TestSlowTxnIsNotStarved(t *testing.T) {
 		}
 	}
 }
+
+// A link is proposed at once, so all of its wait comes after the proposal.
+func TestSlowCommitOfAChainIsReportedAsDelayed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		x := newCases(t, counts["increment"], 0)
+		x.commit = 4 * time.Second
+		x.start(0, "quick")
+		x.start(time.Millisecond, "quick")
+		x.finish(2)
+		if len(x.delayed) != 2 {
+			t.Errorf("%d of 2 commits were reported as delayed", len(x.delayed))
+		}
+	})
+}
