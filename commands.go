@@ -372,6 +372,16 @@ func (b *Bot) route(c *Context) error {
 	return replyUnknown(i)
 }
 
+// leavesToOtherHandlers reports whether route has no function for an interaction, and a handler of the event itself may
+// answer it.
+func (b *Bot) leavesToOtherHandlers(raw []byte) bool {
+	if b.router == nil || b.unrouted != nil || len(b.types[discord.EventInteractionCreate]) <= 1 {
+		return false
+	}
+	_, found := b.router.Find(raw)
+	return !found
+}
+
 // replyUnknown tells a user that the bot doesn't know the interaction. A component's
 // message is left unchanged, since a running handler may still wait for it.
 func replyUnknown(i *Interaction) error {

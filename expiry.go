@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	dgo "github.com/disgoorg/disgo/discord"
 	disgorest "github.com/disgoorg/disgo/rest"
 
 	"github.com/botnode/botnode/discord"
@@ -81,7 +82,10 @@ func (c *Context) checkDeadlineBeforeCommit(h *handler) error {
 
 // needsProofOfAnswer reports whether the handler may go on only if the interaction has a first answer, or gets one now.
 func (c *Context) needsProofOfAnswer(h *handler) bool {
-	if h.anyAge || interactions.IsMadeUp(c.interactionID()) || c.isOpen(h) {
+	if h.anyAge || interactions.IsMadeUp(c.interactionID()) {
+		return false
+	}
+	if c.rt.distance().Measured && c.isOpen(h) {
 		return false
 	}
 	c.measureDistance()
@@ -97,7 +101,12 @@ func (c *Context) isOpen(h *handler) bool {
 	if distance.IsSurelyOpen(id, now) {
 		return true
 	}
-	return distance.Measured && !c.getsDeferral(h, 0) && distance.IsProbablyOpen(id, now)
+	return !c.mayDeferInDoubt(h) && distance.IsProbablyOpen(id, now)
+}
+
+// mayDeferInDoubt reports whether whoever answers the interaction can follow a deferral by botnode.
+func (c *Context) mayDeferInDoubt(h *handler) bool {
+	return c.getsDeferral(h, 0) && !c.rt.bot.leavesToOtherHandlers(c.entry.Raw)
 }
 
 // idAndTime returns the interaction's id, and the node's time without what a test doesn't count toward the deadline.
@@ -131,13 +140,13 @@ func (c *Context) proveAnswer(h *handler) error {
 	switch {
 	case c.isAutocomplete():
 		return errExpired // it can't be deferred, and nothing follows its first answer
-	case c.getsDeferral(h, 0):
+	case c.mayDeferInDoubt(h):
 		err = c.deferNow(h)
 	default:
 		err = c.deferTooLate()
 	}
 	if disgorest.IsJSONErrorCode(err, rest.CodeUnknownInteraction) {
-		return errExpired
+		return c.findAnswer()
 	}
 	isAnswered := err == nil || disgorest.IsJSONErrorCode(err, rest.CodeAcknowledged)
 	if !isAnswered && refusal.Of(err) == refusal.Temporary {
@@ -145,6 +154,25 @@ func (c *Context) proveAnswer(h *handler) error {
 	}
 	c.acknowledged = isAnswered
 	return nil // the handler's own answer will meet any other refusal, and report it
+}
+
+// findAnswer is for an interaction that Discord calls unknown, which it may also do if there is a first answer already.
+// Only an interaction with an answer has a webhook. findAnswer returns errExpired if there is none.
+func (c *Context) findAnswer() error {
+	client, err := c.rt.bot.REST()
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(c.api.Observed(context.Background()), deferTimeout)
+	defer cancel()
+	a := c.toUser(dgo.MessageCreate{})
+	_, err = client.GetInteractionResponse(a.Application, a.Token, disgorest.WithCtx(ctx))
+	err = unlessGone(err)
+	if err != nil && (isUnanswered(err) || refusal.Of(err) != refusal.Temporary) {
+		return errExpired
+	}
+	c.acknowledged = err == nil
+	return err
 }
 
 // deferNow defers the interaction, unless this node has done so.

@@ -80,6 +80,9 @@ func callback(c *call) reply {
 		return unknown(10062, "interaction")
 	case x.acked:
 		c.srv.ledger.ack(x.id, 40060)
+		if c.srv.opts.AnsweredIsUnknown {
+			return unknown(10062, "interaction")
+		}
 		return apiError(http.StatusBadRequest, 40060, "Interaction has already been acknowledged.")
 	case !w.exists(x.channel):
 		return unknown(10003, "Channel")

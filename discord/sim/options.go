@@ -141,6 +141,8 @@ type Options struct {
 	// ClockLead is how far Discord's clock is ahead of the machine's, in new ids and in the header Date. To a bot it
 	// looks as if its own clock were behind by that much.
 	ClockLead time.Duration
+	// AnsweredIsUnknown refuses a second answer to an interaction with "Unknown interaction", as Discord may.
+	AnsweredIsUnknown bool
 	// TokenWindow is the life of an interaction's token; default 15 min.
 	TokenWindow time.Duration
 

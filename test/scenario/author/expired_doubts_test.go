@@ -1,0 +1,86 @@
+package author
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	dgo "github.com/disgoorg/disgo/discord"
+	"github.com/disgoorg/disgo/gateway"
+
+	"github.com/botnode/botnode"
+	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+)
+
+// withOwnAnswer adds a handler of the event itself, which answers after a moment.
+func withOwnAnswer(bot func() *botnode.Bot) func() *botnode.Bot {
+	return func() *botnode.Bot {
+		b := bot()
+		botnode.On(b, "own", func(c *botnode.Context, e gateway.EventInteractionCreate) error {
+			if err := pause.For(c, 100*time.Millisecond); err != nil {
+				return err
+			}
+			client, err := c.REST()
+			if err != nil {
+				return err
+			}
+			return client.CreateInteractionResponse(e.ID(), e.Token(), dgo.InteractionResponse{
+				Type: dgo.InteractionResponseTypeCreateMessage, Data: dgo.MessageCreate{Content: "own"},
+			})
+		})
+		return b
+	}
+}
+
+func (c *cluster) wantOwnAnswer() {
+	c.t.Helper()
+	c.pass(10 * time.Second)
+	posted := c.sim.Ledger().Posted()
+	if !slices.ContainsFunc(posted, func(p sim.Posted) bool { return p.Content == "own" }) {
+		c.t.Errorf("the handler's answer isn't shown: %+v", posted)
+	}
+}
+
+func TestATimelyInteractionRunsAlthoughDiscordHasToldNoTime(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		c := start(t, withOwnAnswer(botnode.New), setup{nodes: 3})
+		leader, _ := c.leader()
+		isUsed := func(id string) bool { return id == leader || id == c.firstOwner() }
+		unused := slices.DeleteFunc(c.Living(), isUsed)[0]
+		c.inject(sim.Fault{Kind: "rest_error", Bucket: "gateway"})
+		must(t, c.Move(c.ctx, 0, unused))
+		c.settle()
+		c.interact(sim.Interact{Name: "own"})
+		c.wantOwnAnswer()
+	})
+}
+
+func TestTheRouterDefersNoInteractionOfAnotherHandler(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		c := start(t, withOwnAnswer(payBot(atOnce)), setup{})
+		c.pass(10 * time.Second)
+		c.inject(sim.Fault{Kind: "delay", MS: 2300})
+		c.interact(sim.Interact{Name: "own"})
+		c.pass(time.Millisecond)
+		c.inject(sim.Fault{Kind: "clear"})
+		c.wantOwnAnswer()
+	})
+}
+
+func TestARetryRunsIfDiscordCallsItsDeferredInteractionUnknown(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		failOnce := func(i *botnode.Interaction) error {
+			if err := i.Defer(false); err != nil || i.Attempt() > 1 {
+				return err
+			}
+			return errors.New("the database is down")
+		}
+		bot := payBot(failOnce, botnode.Retries(2, 5*time.Second))
+		c := start(t, bot, setup{discord: sim.Options{AnsweredIsUnknown: true}})
+		c.interact(payments[0])
+		c.wantPaid(1)
+	})
+}
