@@ -64,10 +64,17 @@ func (c *Context) checkDeadlineBeforeRun(h *handler) error {
 	if !c.needsProofOfAnswer(h) {
 		return nil
 	}
-	if hasWaitedTooLong {
+	if hasWaitedTooLong && !c.isRerunWithValidToken() {
 		return errExpired // the id's time agrees, so Discord needn't be asked, and a backlog is dropped quickly
 	}
 	return c.proveAnswer(h)
+}
+
+// isRerunWithValidToken reports whether an earlier run may have deferred the interaction, and Discord's clock still
+// allows its answer. The node's own clock may have been set since it read the event.
+func (c *Context) isRerunWithValidToken() bool {
+	distance := c.rt.distance()
+	return c.repeat && distance.Measured && distance.Age(c.idAndTime()) < interactions.TokenWindow
 }
 
 // checkDeadlineBeforeCommit returns nil if a run may commit. A run that has only announced its answer hasn't heard from

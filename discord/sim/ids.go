@@ -45,11 +45,11 @@ func guildID(index int) ID { return ID(guildMS+int64(index))<<22 | 1 }
 // idGen makes rising ids that carry the time, as snowflakes do.
 type idGen struct {
 	last atomic.Uint64
-	lead time.Duration // see Options.ClockLead
+	lead atomic.Int64 // see Options.ClockLead
 }
 
 func (g *idGen) next() ID {
-	now := uint64(time.Now().Add(g.lead).UnixMilli()-epochMS) << 22
+	now := uint64(time.Now().Add(time.Duration(g.lead.Load())).UnixMilli()-epochMS) << 22
 	for {
 		old := g.last.Load()
 		id := max(now, old+1)

@@ -173,10 +173,13 @@ func (s *Server) ReplaceToken(token string) {
 // Ledger is the record of everything that crossed the server.
 func (s *Server) Ledger() *Ledger { return s.ledger }
 
+// SetClockLead changes Options.ClockLead. To a bot it looks as if its own clock had been set.
+func (s *Server) SetClockLead(lead time.Duration) { s.world.ids.lead.Store(int64(lead)) }
+
 // ServeHTTP serves the gateway, the REST API and the control API.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if s.opts.ClockLead != 0 {
-		w.Header().Set("Date", time.Now().Add(s.opts.ClockLead).UTC().Format(http.TimeFormat))
+	if lead := time.Duration(s.world.ids.lead.Load()); lead != 0 {
+		w.Header().Set("Date", time.Now().Add(lead).UTC().Format(http.TimeFormat))
 	}
 	if s.refuseBlocked(w, r) {
 		return

@@ -76,7 +76,7 @@ func newWorld(o *Options) *world {
 		rng: newRand(o.Seed), dmOf: map[ID]ID{}, closedDMs: map[ID]bool{},
 		left: map[ID]bool{ForeignChannel: true, GroupDM: true}, people: plainUsers{},
 	}
-	w.ids.lead = o.ClockLead
+	w.ids.lead.Store(int64(o.ClockLead))
 	if o.Varied {
 		w.people = variedUsers{}
 	}

@@ -3,6 +3,7 @@ package author
 import (
 	"errors"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -82,5 +83,29 @@ func TestARetryRunsIfDiscordCallsItsDeferredInteractionUnknown(t *testing.T) {
 		c := start(t, bot, setup{discord: sim.Options{AnsweredIsUnknown: true}})
 		c.interact(payments[0])
 		c.wantPaid(1)
+	})
+}
+
+// TestADeferredCommandOutlivesAWrongClock has the only node come back with a clock that is 20 minutes ahead.
+func TestADeferredCommandOutlivesAWrongClock(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		var isRestarted atomic.Bool
+		c := start(t, payBot(func(i *botnode.Interaction) error {
+			if err := i.Defer(false); err != nil || isRestarted.Load() {
+				return err
+			}
+			<-i.Done()
+			return i.Err()
+		}), setup{discord: sim.Options{ResumeWindow: time.Hour, TokenWindow: time.Hour}})
+		c.interact(payments[0])
+		c.pass(500 * time.Millisecond)
+		c.Kill("joe")
+		isRestarted.Store(true)
+		c.ctx = t.Context() // the wait outlasts the cluster's own
+		const jump = 20 * time.Minute
+		c.pass(jump + 5*time.Second)
+		c.sim.SetClockLead(-jump)
+		c.restart("joe")
+		c.wantCount("paid", 1)
 	})
 }
