@@ -56,8 +56,9 @@ WHOLE = $(shell awk '/^\./ && NF == 1' test/overlapping.txt)
 # go test would also compile the packages that no test needs. A broken package stays in the list, and so fails the run.
 WITH_TESTS = {{if or .TestGoFiles .XTestGoFiles .Error}}{{.ImportPath}}{{end}}
 
+# A compiler's heap is small and short-lived, so it can collect garbage even less often than the tests.
 test:
-	@$(SHORT) -exec "bash '$(CURDIR)/tools/short-tests' first" \
+	@GOGC=1200 $(SHORT) -exec "env GOGC=$(GOGC) bash '$(CURDIR)/tools/short-tests' first" \
 		$(filter-out $(WHOLE:.%=$(MODULE)%),$(shell go list -e -find -f '$(WITH_TESTS)' $(PACKAGES)))
 	@echo "Not run here, since cheaper tests have their subjects (test/overlapping.txt): make test-overlapping"
 	@echo "What says 'long form' and names no command is run by: make test-long"

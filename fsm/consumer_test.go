@@ -243,7 +243,8 @@ func TestFiveMinutesOfEventsWait(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b := workerBench(t, tc.config)
 			b.must(offer(1, joe), identify(1), crash(1, true))
-			raw := []byte(`"` + strings.Repeat("x", size) + `"`)
+			const phrase = "thirty-two bytes that come again" // a single byte unpacks more slowly
+			raw := []byte(`"` + strings.Repeat(phrase, size/len(phrase)) + `"`)
 			for i := range int64(8 * perMinute) {
 				c := b.shard(shard0).C
 				batch := events(1, c, Event{S: c + 1, Type: "TYPING_START", Guild: 40, Raw: raw})

@@ -3,6 +3,7 @@ package proxy
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -265,8 +266,9 @@ func (b *bed) event(kind string, guild discord.Snowflake, d []byte) *fsm.Events 
 
 // say has a message come.
 func (b *bed) say(guild discord.Snowflake, text string) {
+	content, _ := json.Marshal(text) // a string has no error, and %q is slow for a large one
 	b.emit(discord.EventMessageCreate, guild, fmt.Appendf(nil,
-		`{"id":"5","channel_id":"%d","guild_id":"%d","content":%q,"author":{"id":"7"}}`, guild+1, guild, text))
+		`{"id":"5","channel_id":"%d","guild_id":"%d","content":%s,"author":{"id":"7"}}`, guild+1, guild, content))
 }
 
 func (b *bed) must(cmds ...fsm.Command) {
