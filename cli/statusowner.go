@@ -49,11 +49,12 @@ func (a viewCommands) botsText(ctx context.Context, client *api.Client, st *api.
 		if err == nil { // the rest is still worth showing, and an older node has no list of errors
 			lines = append(lines, a.errorFacts(recent)...)
 		}
-		text := fmt.Sprintf("%s %s\n", s.bold(botTitle(&bot)), condition)
+		var text strings.Builder
+		fmt.Fprintf(&text, "%s %s\n", s.bold(botTitle(&bot)), condition)
 		for _, line := range lines {
-			text += fmt.Sprintf("  %s\n", line)
+			fmt.Fprintf(&text, "  %s\n", line)
 		}
-		texts = append(texts, text)
+		texts = append(texts, text.String())
 	}
 	return paragraphs(texts...)
 }

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/diagnostics/story"
 )
@@ -128,6 +129,9 @@ func (x *execution) record(run story.Run) {
 			r.End = story.Failed
 			r.Final = true
 			r.Err = "the interaction expired before the response reached Discord"
+			if q.entry.Type != discord.EventInteractionCreate { // the run is that of an announcement
+				r.Err += "; its handler has committed, although its user has seen an error"
+			}
 		case inv.story.late:
 			q.skipped = story.TooOld
 		}

@@ -192,10 +192,13 @@ func (r *run) blamed() *story.Request {
 			return q
 		}
 	}
-	if r.timedOut() {
+	q := r.failedAnswer()
+	// Before a rerun, a node sends a deferral only to learn whether the interaction has an answer.
+	isCheckOfNode := q != nil && q.Deferral && q.Code == rest.CodeAcknowledged
+	if r.timedOut() || isCheckOfNode {
 		return nil
 	}
-	return r.failedAnswer()
+	return q
 }
 
 // retriedOK reports whether the run's request with the index i was followed by a successful request to the same route.

@@ -315,6 +315,16 @@ func forWorkerAt5(f *facts) {
 	f.Wanted = []string{workerHandler}
 }
 
+func TestARefusedSecondDeferralIsNotBlamedForAFailure(t *testing.T) {
+	check := story.Request{
+		Method: "POST", Route: "/x", Began: t0, Status: 400, Code: rest.CodeAcknowledged, Deferral: true,
+	}
+	f := command(story.Run{End: story.Failed, Err: "/pay is given up", Requests: []story.Request{check}})
+	if v := quiet().verdict(f); !strings.Contains(v.Message, "/pay is given up") {
+		t.Errorf("%+v", v)
+	}
+}
+
 func TestNodesRefusalIsNotBlamedOnTheHandler(t *testing.T) {
 	answer := []story.Request{{Method: "POST", Route: "/x", Began: t0, Status: 401, Err: "no key", Answer: true}}
 	other := []story.Request{{Method: "POST", Route: "/x", Began: t0, Status: 401, Err: "no key"}}

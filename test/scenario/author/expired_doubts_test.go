@@ -3,6 +3,7 @@ package author
 import (
 	"errors"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -12,8 +13,10 @@ import (
 
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // withOwnAnswer adds a handler of the event itself, which answers after a moment.
@@ -107,5 +110,24 @@ func TestADeferredCommandOutlivesAWrongClock(t *testing.T) {
 		c.sim.SetClockLead(-jump)
 		c.restart("joe")
 		c.wantCount("paid", 1)
+	})
+}
+
+func TestErrorsSayThatAnExpiredCommandHasCommitted(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		c := start(t, payBot(atOnce), setup{})
+		c.interact(payments[0])
+		c.wantPaid(1)
+		c.inject(sim.Fault{Kind: "rest_delay", MS: 4000})
+		c.interact(payments[0])
+		c.wantCount("paid", 2)
+		wait.Until(t, "the list of errors tells of the commit", func() (isTold bool) {
+			c.Node("joe").View(func(s *fsm.State) {
+				for _, g := range s.Bot("default").Errors() {
+					isTold = isTold || strings.Contains(g.Text, "its handler has committed")
+				}
+			})
+			return isTold
+		})
 	})
 }
