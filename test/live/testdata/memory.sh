@@ -1,4 +1,6 @@
+# shellcheck shell=bash
 # A bot in Go whose handler takes twice the machine's memory: docs/handler-errors.md.
+# shellcheck source=test/live/testdata/checks.sh
 . /live/checks.sh
 
 restarts() { systemctl show --property NRestarts --value botnode; }
