@@ -39,7 +39,7 @@ func (st stage) String() string {
 func (h *workerHost) reach(st stage, p *program) {
 	const groups = 5
 	s := h.s
-	rare := st == resuming || st == clicked || st == withdrawing
+	rare := st == resuming || st == clicked || st == singing || st == withdrawing
 	aimedAt := rare || uint64(st)%groups == s.seed%groups
 	if !aimedAt || !s.fault(0.3) {
 		return
