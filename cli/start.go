@@ -301,7 +301,7 @@ func (r *running) leave(signals <-chan os.Signal, worker bool) error {
 	if worker {
 		hurry = r.process.Hurry
 	}
-	err := awaitLeave(r.process.Drain, hurry, signals, r.fatal, r.log)
+	err := awaitLeave(r.process.PrepareStop, hurry, signals, r.fatal, r.log)
 	if _, hard := errors.AsType[exitError](err); err != nil && !hard {
 		return r.isolateAndLog(err)
 	}

@@ -20,6 +20,14 @@ func (n *Node) Kill() error {
 // DefaultHandlerDrainTimeout leaves time for the rest of a stop within the 30 s that deploy's units allow.
 const DefaultHandlerDrainTimeout = 20 * time.Second
 
+// PrepareStop is the first step of a stop. It calls drain, which ends the workers of this node, and then waits while
+// the workers of other nodes need its vote. That wait ends with ctx at the latest.
+func (n *Node) PrepareStop(ctx context.Context, drain func()) {
+	n.peers.BeginStop()
+	drain()
+	n.member.StayForWorkers(ctx)
+}
+
 // Stop hands the node's shards and its leadership over, then ends the node. It stays a member. Stop is
 // idempotent. ctx bounds the hand-over, which ends sooner if it makes no progress.
 func (n *Node) Stop(ctx context.Context) error { return n.StopWith(ctx, func() {}) }
@@ -28,6 +36,7 @@ func (n *Node) Stop(ctx context.Context) error { return n.StopWith(ctx, func() {
 // the servers that clients use. between isn't called if the node was stopped before.
 func (n *Node) StopWith(ctx context.Context, between func()) error {
 	n.stopOnce.Do(func() {
+		n.peers.BeginStop()
 		stopping, cancel := context.WithTimeout(ctx, n.o.StopTimeout)
 		defer cancel()
 		handlers, endHandlers := context.WithTimeout(ctx, n.o.HandlerDrainTimeout)

@@ -171,13 +171,26 @@ func (s *Supervisor) Refused() <-chan error { return s.refused }
 // copies all the same, and the supervisor kills those that don't stop in time.
 func (s *Supervisor) Leave() {
 	s.leave()
-	var start time.Duration
-	for _, l := range s.nodes {
-		start = max(start, time.Duration(l.inForce.Load().StartTimeoutMS)*time.Millisecond)
-	}
+	start, _ := s.timeouts()
 	bound := time.AfterFunc(start, s.hurry)
 	defer bound.Stop()
 	s.linked.Wait()
+}
+
+// LeaveTimeout returns the longest time that Leave may take.
+func (s *Supervisor) LeaveTimeout() time.Duration {
+	start, drain := s.timeouts()
+	return start + drain + s.o.times.grace + s.o.times.margin
+}
+
+// timeouts returns the longest start timeout and drain timeout that are in force at any node.
+func (s *Supervisor) timeouts() (start, drain time.Duration) {
+	for _, l := range s.nodes {
+		inForce := l.inForce.Load()
+		start = max(start, time.Duration(inForce.StartTimeoutMS)*time.Millisecond)
+		drain = max(drain, time.Duration(inForce.DrainTimeoutMS)*time.Millisecond)
+	}
+	return start, drain
 }
 
 // Hurry makes a supervisor leave without waiting for a successor.

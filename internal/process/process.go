@@ -3,7 +3,8 @@
 //
 // A process stops in this order:
 //
-//  1. Drain: the workers are handed over. They need the proxy and a working node to finish their events.
+//  1. PrepareStop: the workers are handed over. They need the proxy and a working node to finish their events. The node
+//     then stays while a worker on another node needs its vote.
 //  2. Stop: the node hands its shards and its leadership over. The proxy sends its clients away meanwhile, and still
 //     answers their last requests.
 //  3. The proxy closes, while the node can still act for it. Then the node ends.
@@ -13,6 +14,7 @@
 package process
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -192,7 +194,20 @@ func (p *Process) Drain() {
 	}
 }
 
-// Hurry makes Drain stop the workers without waiting for their replacements on other nodes.
+// PrepareStop calls Drain, and then stays while a worker on another node needs this node's vote. It stays no longer
+// than its own work could have kept it, so that the stop timeout of whatever supervises the process still fits.
+func (p *Process) PrepareStop() {
+	limit := cmp.Or(p.o.Node.HandlerDrainTimeout, node.DefaultHandlerDrainTimeout)
+	if p.supervisor != nil {
+		limit = p.supervisor.LeaveTimeout()
+	}
+	ctx, cancel := context.WithTimeout(p.hurrying, limit)
+	defer cancel()
+	p.node.PrepareStop(ctx, p.Drain)
+}
+
+// Hurry makes Drain stop the workers without waiting for their replacements on other nodes. It also ends the stay of
+// PrepareStop.
 func (p *Process) Hurry() {
 	p.hurry()
 	if p.supervisor != nil {

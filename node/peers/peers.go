@@ -41,6 +41,7 @@ type Peers struct {
 	stopped  sync.Map                              // node id -> incarnation of the last process that announced its end
 	refresh  chan struct{}                         // capacity 1: the peers may have changed
 	links    links
+	stopping atomic.Bool // see BeginStop
 }
 
 // New returns the peers of a node.

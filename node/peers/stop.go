@@ -13,6 +13,12 @@ const StopKind = "stop"
 // announceTimeout is how long a node that doesn't answer may delay another's stop.
 const announceTimeout = 500 * time.Millisecond
 
+// BeginStop records that this process has been told to stop, so that other nodes no longer count on its vote.
+func (p *Peers) BeginStop() { p.stopping.Store(true) }
+
+// Stopping reports whether BeginStop was called.
+func (p *Peers) Stopping() bool { return p.stopping.Load() }
+
 // AnnounceStop tells the other nodes that this process ends as planned. They couldn't tell otherwise: a link closes in
 // the same way after a crash. Gossip would be too late for that, and the log needs a quorum.
 func (p *Peers) AnnounceStop(ctx context.Context, self fsm.NodeRef) {

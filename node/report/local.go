@@ -110,6 +110,7 @@ func (l *Local) Report() status.Report {
 		Memory:      mem.Sys - mem.HeapReleased,
 		Fresh:       l.Manager.Fresh(),
 		CatchingUp:  l.CatchingUp(),
+		Stopping:    l.Peers.Stopping(),
 		Version:     l.Version,
 		Identifies:  st.Identifies.Load(),
 		HandlersRun: st.Started.Load(),

@@ -31,6 +31,8 @@ type Report struct {
 	Clients     int            `json:"clients,omitempty"`
 	Backup      *backup.Report `json:"backup,omitempty"`
 	Disk        *disk.Space    `json:"disk,omitempty"`
+	// Stopping means that the node has been told to stop. Older versions don't say.
+	Stopping bool `json:"stopping,omitempty"`
 	// ClusterName is the node's --cluster-name.
 	ClusterName string `json:"cluster_name,omitempty"`
 	// Bots names the bots in the node's settings. Older versions don't say.

@@ -67,6 +67,24 @@ func TestStopAndResume(t *testing.T) {
 	})
 }
 
+// TestSaveAtExitOutlastsAReboot: all nodes get their SIGTERM at once, and the bot's machine is the last to return.
+func TestSaveAtExitOutlastsAReboot(t *testing.T) {
+	if testing.Short() {
+		t.Skip("test/scenario has it on the virtual clock")
+	}
+	t.Parallel()
+	p := newProject(t, "--files", "notes.json")
+	p.write("bot.js", p.contents(p.path("deployed.js"))+
+		"process.on('SIGTERM', () => setTimeout(() => { append('notes.json', 'saved'); process.exit(0); }, 5000));\n")
+	p.deploy("one")
+	p.serving()
+	home := p.active().node
+	p.end(syscall.SIGTERM, nodes...)
+	p.launch(slices.DeleteFunc(slices.Clone(nodes), func(id string) bool { return id == home })...)
+	p.serves("one")
+	p.answers("!read notes.json", "saved")
+}
+
 func TestStopCommitsWhatTheBotSavesAtItsEnd(t *testing.T) {
 	t.Parallel()
 	p := newProject(t, "--files", "notes.json")

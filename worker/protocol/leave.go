@@ -2,7 +2,6 @@ package protocol
 
 import (
 	"slices"
-	"time"
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/worker/link"
@@ -14,10 +13,6 @@ import (
 //
 // When a supervisor or its node is about to stop, the supervisor leaves: it proposes fsm.Leave, which has its copies
 // replaced elsewhere, and waits until they have ended.
-
-// othersLeaveWithin is how much later than its own a node expects the fsm.Leave of another node, if all nodes are
-// stopped at once. The node with the active copy is the busiest, and so is often the last.
-const othersLeaveWithin = 500 * time.Millisecond
 
 // leaveScope says at which nodes a supervisor's copies are to be replaced.
 type leaveScope uint8
@@ -39,9 +34,8 @@ type leave struct {
 
 	// committed is the widest scope for which an fsm.Leave has committed. If a proposal has failed, the next one is due
 	// at retryAt.
-	committed   leaveScope
-	committedAt Time
-	retryAt     Time
+	committed leaveScope
+	retryAt   Time
 	// done means that the supervisor has no copy or offer left, and toldDone that it has been sent link.OpLeft.
 	done     bool
 	toldDone bool
@@ -64,7 +58,7 @@ func (l *leave) isWanted() bool { return l.wanted() != noNode }
 func (l *leave) isUrgent() bool { return l.requests > 1 }
 
 // stepLeave has the supervisor's copies replaced, and tells the supervisor when they have ended.
-func (s *Supervisor) stepLeave(state *fsm.State) {
+func (s *Supervisor) stepLeave() {
 	l := &s.leave
 	if slices.ContainsFunc(s.offerers, (*offerer).awaitsCall) { // an offer must not commit after the fsm.Leave
 		return
@@ -81,7 +75,7 @@ func (s *Supervisor) stepLeave(state *fsm.State) {
 		}
 	}
 	hasOffer := slices.ContainsFunc(s.offerers, func(o *offerer) bool { return o.offer.id != 0 })
-	if len(s.copies) > 0 || hasOffer || s.nodeIsNeededForDrain(state) {
+	if len(s.copies) > 0 || hasOffer {
 		return
 	}
 	l.done = true
@@ -99,17 +93,6 @@ func (s *Supervisor) proposeLeave() {
 	s.call = s.host.propose(cmd)
 }
 
-// nodeIsNeededForDrain reports whether this node should stay up for a copy at another node. If all nodes are stopped at
-// once, the node with the active copy needs the others' votes until that copy has drained.
-func (s *Supervisor) nodeIsNeededForDrain(state *fsm.State) bool {
-	b := state.Bot(s.ref.Bot)
-	if s.isRemote() || s.leave.isUrgent() || b == nil {
-		return false
-	}
-	mayYetLeave := !s.host.due(s.leave.committedAt + othersLeaveWithin)
-	return b.AnyWorkerCopy(func(cp *fsm.Copy) bool { return cp.Serves() && (cp.Leaving || mayYetLeave) })
-}
-
 // takeLeaveResult acts on the end of the proposal of an fsm.Leave.
 func (s *Supervisor) takeLeaveResult(cmd *fsm.Leave, committed bool) {
 	if !committed {
@@ -123,7 +106,6 @@ func (s *Supervisor) takeLeaveResult(cmd *fsm.Leave, committed bool) {
 		}
 	}
 	s.leave.committed = thisNode
-	s.leave.committedAt = s.host.at.Now
 	if cmd.Node.None() {
 		s.leave.committed = allNodes
 	}

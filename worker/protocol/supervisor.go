@@ -119,7 +119,7 @@ func (s *Supervisor) step(state *fsm.State) {
 		o.follow(state)
 	}
 	if s.leave.isWanted() {
-		s.stepLeave(state)
+		s.stepLeave()
 		return
 	}
 	if !s.isFresh(s.host.at) || !s.host.due(s.retryAt) {

@@ -52,6 +52,7 @@ type Process struct {
 	resumed  chan struct{} // nil unless it is paused
 	exit     worker.Exit
 	children []*Process
+	onTerm   func() // may be nil
 }
 
 // terminated is how a process ends that has no handler of SIGTERM.
@@ -177,6 +178,21 @@ func (p *Process) Await(done <-chan struct{}) {
 
 // AfterEnd has f called once the process has ended, for whatever reason.
 func (p *Process) AfterEnd(f func()) { context.AfterFunc(p.life, f) }
+
+// OnSIGTERM has f run on another goroutine at a SIGTERM, which then no longer ends the process.
+func (p *Process) OnSIGTERM(f func()) { p.Do(func() { p.onTerm = f }) }
+
+// terminate sends the process a SIGTERM.
+func (p *Process) terminate() {
+	p.mu.Lock()
+	handler := p.onTerm
+	p.mu.Unlock()
+	if handler == nil {
+		p.end(terminated)
+		return
+	}
+	p.Go(handler)
+}
 
 func (p *Process) end(exit worker.Exit) {
 	p.mu.Lock()

@@ -61,10 +61,18 @@ func (g program) Consumption() worker.Consumption {
 	return worker.Consumption{Processes: 1, Memory: 64<<20 + g.p.Leaked.Load()}
 }
 
-// Terminate ends the processes at once, like a program without a handler of SIGTERM.
-func (g program) Terminate(context.Context) error {
-	g.p.signalGroup(func(p *Process) { p.end(terminated) })
-	return nil
+// Terminate ends the processes at once, unless they have a handler of SIGTERM.
+func (g program) Terminate(ctx context.Context) error {
+	g.p.signalGroup((*Process).terminate)
+	if !g.p.Alive() {
+		return nil
+	}
+	select {
+	case <-g.p.life.Done():
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 func (g program) Kill(context.Context) (worker.Exit, error) {
