@@ -12,6 +12,8 @@ import (
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/backup"
+	"github.com/botnode/botnode/node/keys"
+	"github.com/botnode/botnode/trust"
 )
 
 // Hints for a data directory that a node can't start on.
@@ -25,6 +27,10 @@ const (
 		"If they have no leader, run `botnode recover`"
 	hintKey = "nothing was changed. If the key is permanently lost, the data can't be decrypted. " +
 		"In that case, " + hintDamaged
+	hintContradicted = "its data is kept, and you have to choose. To keep these writes, and lose what the other " +
+		"nodes have written without them: stop all nodes, run `botnode recover` on this data directory, and let the " +
+		"others join with empty ones. To give these writes up: move this data directory aside, and run " +
+		"`botnode setup` again, or without setup start the node with an empty one, and run `botnode join`"
 	hintRecover = "run `botnode recover` again: it resumes where it was interrupted"
 )
 
@@ -41,7 +47,9 @@ func explainDataDir(log *zap.Logger, err error) error {
 		}
 		return false
 	}
-	_ = why("data_damaged", hintDamaged, store.ErrDamaged, node.ErrLogMissing, membership.ErrCorruptIdentity) ||
+	_ = why("data_damaged", hintDamaged, store.ErrDamaged, node.ErrLogMissing, membership.ErrCorruptIdentity,
+		trust.ErrCorruptKeychain, keys.ErrGone) ||
+		why("log_contradicted", hintContradicted, membership.ErrContradicted) ||
 		why("data_key_refused", hintKey, datakey.ErrNeeded, datakey.ErrWrong, datakey.ErrLost) ||
 		why("restore_unfinished", hintRestore, consensus.ErrRestoreUnfinished) ||
 		why("recovery_unfinished", hintRecover, backup.ErrRecovering)

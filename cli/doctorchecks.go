@@ -86,6 +86,12 @@ func checkLogStores(nodes []api.Examination) (out []doctorCheck) {
 func checkNode(
 	n api.Examination, nodes []api.Examination, now time.Time, bad func(name, hint, format string, args ...any),
 ) {
+	if n.AwaitsState {
+		bad("join", "wait: a large state takes a while. If nothing changes, "+
+			"search the leader's log for snapshot_damaged and snapshot_failed",
+			"node %s has not received the cluster's state from the leader yet", n.ID)
+		nodes = nil // it doesn't know whom to connect to
+	}
 	if off := unreached(n.Linked, n.ID, nodes); off != "" {
 		bad("tcp", "open the cluster port for TCP between all nodes", "node %s has no TCP connection to %s", n.ID, off)
 	}
@@ -115,10 +121,11 @@ func checkNode(
 }
 
 // unreached lists the nodes, other than self, that have answered the doctor but are missing from reached.
+// A node that awaits the cluster's state isn't expected to be reached.
 func unreached(reached []string, self string, nodes []api.Examination) string {
 	var off []string
 	for _, other := range nodes {
-		if other.ID != self && other.Error == "" && !slices.Contains(reached, other.ID) {
+		if other.ID != self && other.Error == "" && !other.AwaitsState && !slices.Contains(reached, other.ID) {
 			off = append(off, other.ID)
 		}
 	}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -16,6 +17,7 @@ import (
 	"github.com/botnode/botnode/internal/storage/datakey"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node/backup"
+	"github.com/botnode/botnode/node/cluster"
 )
 
 func (a backupCommands) recover() *cobra.Command {
@@ -54,6 +56,9 @@ func (a backupCommands) recover() *cobra.Command {
 			return err
 		}
 		r, err := backup.OpenRecovery(path, outside, zap.NewNop())
+		if errors.Is(err, membership.ErrNoIdentity) {
+			err = cmp.Or(cluster.CheckIdentity(path), err)
+		}
 		if errors.Is(err, membership.ErrNoIdentity) || errors.Is(err, membership.ErrDirInUse) ||
 			errors.Is(err, datakey.ErrNeeded) || errors.Is(err, datakey.ErrWrong) {
 			return &usageError{err}

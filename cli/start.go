@@ -50,7 +50,7 @@ const duplicateSignal = time.Second
 var configErrors = []error{
 	errs.ErrBadRequest, errs.ErrInsecureBind, transport.ErrInsecureBind,
 	membership.ErrOtherNode, membership.ErrBadID, membership.ErrCorruptIdentity,
-	membership.ErrJoining, membership.ErrDiverged, membership.ErrOtherCluster,
+	membership.ErrJoining, membership.ErrDiverged, membership.ErrContradicted, membership.ErrOtherCluster,
 	trust.ErrCorruptKeychain, trust.ErrOtherNode, trust.ErrNoKey, keys.ErrGone, keys.ErrPlain, node.ErrExpectTLS,
 	consensus.ErrRestoreUnfinished, backup.ErrRecovering, store.ErrDamaged, node.ErrLogMissing,
 	proxy.ErrInsecureBind, certfile.Err, errs.ErrPlainBind, node.ErrNoToken,
@@ -239,6 +239,9 @@ func (r *running) logFatal(err error) error {
 func (r *running) isolateAndLog(err error) error {
 	if r.process != nil {
 		r.process.Node().Sever()
+	}
+	if errors.Is(err, membership.ErrContradicted) { // a restart can't cure it
+		return classify(explainDataDir(r.log, err))
 	}
 	return r.logFatal(err)
 }

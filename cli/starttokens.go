@@ -14,6 +14,7 @@ import (
 	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node"
+	"github.com/botnode/botnode/node/cluster"
 	"github.com/botnode/botnode/transport"
 	"github.com/botnode/botnode/trust"
 )
@@ -38,7 +39,7 @@ func (noTokenError) Is(target error) bool { return target == errNoToken }
 func isMember(dir string) bool {
 	id, err := membership.OpenExisting(dir)
 	if err != nil {
-		return !errors.Is(err, membership.ErrNoIdentity)
+		return !errors.Is(err, membership.ErrNoIdentity) || cluster.CheckIdentity(dir) != nil
 	}
 	defer func() { _ = id.Close() }() // it was only read
 	return id.ClusterID() != ""

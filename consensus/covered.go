@@ -24,11 +24,16 @@ func (r *Raft) receive(rpc raft.RPC) {
 		// Without this bound raft would commit up to the end of this node's log, which may continue with the entries of
 		// a deposed leader.
 		req.LeaderCommitIndex = min(req.LeaderCommitIndex, req.PrevLogEntry+uint64(len(req.Entries)))
-		if err = r.skipCovered(req); err == nil {
+		if err = r.commits.checkEntries(req); err == nil {
+			err = r.skipCovered(req)
+		}
+		if err == nil {
 			r.wire.deliver(rpc)
 		}
 	case *raft.InstallSnapshotRequest:
-		err = r.receiveSnapshot(rpc, req)
+		if err = r.commits.checkSnapshot(req); err == nil {
+			err = r.receiveSnapshot(rpc, req)
+		}
 	case *raft.RequestVoteRequest:
 		req.LastLogTerm = r.candidateTerm(req.LastLogIndex, req.LastLogTerm)
 		r.wire.deliver(rpc)

@@ -78,8 +78,8 @@ func filesOf(t *testing.T, dir string) (names []string, used map[string]int) {
 	return names, used
 }
 
-// TestDamageIsNeverServed flips bytes of every file of a directory, cuts each off at many places, and removes each. The
-// node has all that it had answered for, or says that its directory is damaged.
+// TestDamageIsNeverServed flips bytes of every file of a directory, cuts each off at many places, zeroes and removes
+// each. The node has all that it had answered for, or says that its directory is damaged.
 func TestDamageIsNeverServed(t *testing.T) {
 	for _, kind := range store.Kinds {
 		simtest.Sub(t, string(kind), func(t *testing.T) { harmAll(t, kind) })
@@ -129,6 +129,13 @@ func harmAll(t *testing.T, kind store.Kind) {
 			try(fmt.Sprintf("all from byte %d on", at), name, func(path string) error { return os.Truncate(path, int64(at)) })
 		}
 		try("all", name, os.Remove)
+		try("each byte", name, func(path string) error {
+			info, err := os.Stat(path)
+			if err != nil {
+				return err
+			}
+			return os.WriteFile(path, make([]byte, info.Size()), 0o600)
+		})
 	}
 	for _, name := range names {
 		t.Logf("%s: %d refused, %d served whole", name, refused[name], served[name])

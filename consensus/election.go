@@ -41,6 +41,9 @@ func (r *Raft) HandleElection(from string, req []byte) ([]byte, error) {
 	if len(req) > 0 && req[0] == supportQuery {
 		return r.answerSupport(req[1:])
 	}
+	if len(req) > 0 && req[0] == historyQuery {
+		return r.commits.answer(req[1:])
+	}
 	rep, err := decodeReport(req)
 	if err != nil {
 		return nil, err

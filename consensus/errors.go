@@ -30,9 +30,11 @@ var (
 	ErrStore = errors.New("the Raft log store failed")
 	// ErrRestore says that the state machine couldn't be restored from a snapshot.
 	ErrRestore = errors.New("can't restore the state from a snapshot")
-	// ErrContradicted says that a leader wants to replace entries that this node has applied. Raft rules that out, so
-	// one of its assumptions is broken, for example by a disk that lost a vote. The entries are kept.
-	ErrContradicted = errors.New("the leader's Raft log conflicts with entries that this node has already applied")
+	// ErrContradicted says that a leader wants to replace entries that this node has committed. Raft rules that out, so
+	// one of its assumptions is broken, for example by a machine that was restored from an image. The entries are kept.
+	ErrContradicted = errors.New("the leader's Raft log conflicts with entries that this node has committed")
+	// ErrCallRefused is wrapped by a Caller's error if the other node has answered with an error.
+	ErrCallRefused = errors.New("the other node has refused the request")
 	// ErrNothingToSnapshot says that there is nothing new since the last snapshot.
 	ErrNothingToSnapshot = errors.New("no snapshot taken: nothing has changed since the last one")
 )

@@ -181,16 +181,11 @@ func (l *guardedLog) landed(want uint64) error {
 	return nil
 }
 
-// DeleteRange deletes entries, both ends included. Raft truncates the end of the log to make room for a new leader's
-// entries; such a truncation must not remove an applied entry.
+// DeleteRange deletes entries, both ends included.
 func (l *guardedLog) DeleteRange(lo, hi uint64) error {
 	first, err := l.FirstIndex()
 	if err != nil {
 		return err
-	}
-	if l.applied != nil && first > 0 && lo > first && lo <= l.applied() {
-		return l.guard.fail("delete",
-			fmt.Errorf("%w: conflict at index %d, applied index is %d", ErrContradicted, lo, l.applied()))
 	}
 	// A truncation has to be one write: a crash between two steps would leave a gap after the snapshot.
 	isCompaction := l.applied != nil && hi <= l.applied()

@@ -59,7 +59,7 @@ func (f *Offline) Close() error { return f.store.Close() }
 // may be uncommitted.
 func (f *Offline) Replay(m Machine) (Survey, error) {
 	s := Survey{}
-	term, err := f.store.Vote.GetUint64([]byte("CurrentTerm"))
+	term, err := f.store.Vote.GetUint64([]byte(keyTerm))
 	if err != nil && err.Error() != "not found" {
 		return s, fmt.Errorf("can't read the Raft term: %w", err)
 	}

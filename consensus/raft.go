@@ -35,6 +35,7 @@ type Raft struct {
 	verify    *verifier
 	elector   *elector
 	snapshots *snapshotter
+	commits   *commitKeeper
 	// tenure is locked while this node restores a backup. Leadership transfers and member changes take the read lock.
 	tenure sync.RWMutex
 
@@ -70,10 +71,7 @@ func Open(o Options) (*Raft, error) {
 		return nil, errors.Join(err, o.Layer.Close())
 	}
 	r.store = st
-	if err = r.checkRestore(); err == nil {
-		err = r.dropContradicted()
-	}
-	if err != nil {
+	if err := r.finishInterrupted(); err != nil {
 		r.cancel()
 		return nil, errors.Join(err, o.Layer.Close(), st.Close())
 	}
@@ -88,8 +86,33 @@ func Open(o Options) (*Raft, error) {
 	return r, nil
 }
 
+// finishInterrupted deals with what an earlier process has left half done.
+func (r *Raft) finishInterrupted() error {
+	if err := r.checkRestore(); err != nil {
+		return err
+	}
+	if err := r.dropContradicted(); err != nil {
+		return err
+	}
+	return r.undoHalfBootstrap()
+}
+
+// undoHalfBootstrap resets the term of a node that was killed during Bootstrap. Raft stores the term 1 before the first
+// entry, and refuses another bootstrap from then on. No leader has that term, so the node has followed nobody.
+func (r *Raft) undoHalfBootstrap() error {
+	term, _ := r.store.Vote.GetUint64([]byte(keyTerm)) // 0 if there is none
+	last, err := r.store.Log.LastIndex()
+	if err != nil || term != 1 || last > 0 || r.store.Snapshots.Reach() > 0 {
+		return err
+	}
+	return r.store.Vote.SetUint64([]byte(keyTerm), 0)
+}
+
+// keyTerm is the key under which raft stores the current term.
+const keyTerm = "CurrentTerm"
+
 // start wraps raft's log store in this package's layers, and starts raft. From raft down to the disk the layers are
-// firstEntryHidden, logCache, tailLog, parallelLog, logSizes and guardedLog.
+// firstEntryHidden, logCache, tailLog, committedLog, parallelLog, logSizes and guardedLog.
 func (r *Raft) start() error {
 	g := newGuard(r.opts.StoreTimeout, r.fatal)
 	inner := r.store.Log
@@ -101,7 +124,9 @@ func (r *Raft) start() error {
 	r.store.Follow(r.liveCommit)
 	r.sizes = newLogSizes(guarded, r.store.Waste(), r.snapshots.noteProgress)
 	r.parallel = &parallelLog{LogStore: r.sizes, needsFollower: r.needsFollower}
-	r.logs = newLogCache(tailLog{r.parallel, r.store.Snapshots.Newest}, r.opts.CacheBytes)
+	stable := &guardedStable{g, r.store.Vote}
+	r.commits = &commitKeeper{r: r, history: history{r.store, stable}}
+	r.logs = newLogCache(tailLog{committedLog{r.parallel, r.commits}, r.store.Snapshots.Newest}, r.opts.CacheBytes)
 	r.fsm = &machineFSM{
 		machine: r.opts.Machine, applied: applied, newest: r.store.Snapshots.Newest,
 		fatal: r.fatal, running: func() bool { return r.live.Load() != nil }, worked: r.snapshots.noteProgress,
@@ -110,7 +135,7 @@ func (r *Raft) start() error {
 	r.wire = newWire(r.opts, r.hlog, addrs, r.replicating, r.follows, r.liveCommit)
 	r.wire.durable = r.parallel.durable
 	r.fsm.committed = r.wire.push.poke
-	rf, err := r.newRaft(&joinerStable{&guardedStable{g, r.store.Vote}, r})
+	rf, err := r.newRaft(&joinerStable{stable, r})
 	if err != nil {
 		return err
 	}
@@ -132,7 +157,8 @@ func (r *Raft) newRaft(stable raft.StableStore) (_ *raft.Raft, err error) {
 		}
 		err = store.Damaged(store.PartLog, errors.Join(store.ErrBelowDamagedSnapshot, r.fsm.failed))
 	}()
-	rf, err := raft.NewRaft(r.config(), r.fsm, firstEntryHidden{r.logs, r}, stable, r.store.Snapshots, r.wire)
+	snapshots := sendableSnapshots{r.store.Snapshots, r}
+	rf, err := raft.NewRaft(r.config(), r.fsm, firstEntryHidden{r.logs, r}, stable, snapshots, r.wire)
 	switch {
 	case err == nil:
 		return rf, nil
@@ -208,7 +234,9 @@ func (r *Raft) checkLog() error {
 // fatal reports, once, why the process must end. It is called on raft's goroutines.
 func (r *Raft) fatal(err error) {
 	r.fatalOnce.Do(func() {
-		r.log.Error("fatal Raft error", zap.Error(err), zap.String("code", "consensus_fatal"))
+		if !errors.Is(err, ErrContradicted) { // that has a code of its own, and is no fault of the disk
+			r.log.Error("fatal Raft error", zap.Error(err), zap.String("code", "consensus_fatal"))
+		}
 		r.opts.Fatal(err)
 	})
 }

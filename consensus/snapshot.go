@@ -13,12 +13,15 @@ import (
 	"github.com/botnode/botnode/internal/base/pause"
 )
 
-// snapshotter takes a snapshot when the log above the last one has grown large, or would take long to apply.
+// snapshotter takes a snapshot when the log above the last one has grown large, or would take long to apply. It
+// also replaces a snapshot that a leader can't read.
 type snapshotter struct {
 	r *Raft
 	// due holds one token if the log's size may call for a snapshot. slow holds one if the time to replay the log may
 	// call for a snapshot.
 	due, slow chan struct{}
+	// unreadable holds one token if raft has failed to read a snapshot.
+	unreadable chan struct{}
 	// effort is Options.Effort when the last snapshot began.
 	effort atomic.Int64
 	// lastSize is the size of the newest snapshot. limit is how many bytes of log above it call for the next one.
@@ -29,7 +32,9 @@ type snapshotter struct {
 }
 
 func newSnapshotter(r *Raft) *snapshotter {
-	return &snapshotter{r: r, due: make(chan struct{}, 1), slow: make(chan struct{}, 1)}
+	return &snapshotter{
+		r: r, due: make(chan struct{}, 1), slow: make(chan struct{}, 1), unreadable: make(chan struct{}, 1),
+	}
 }
 
 // noteProgress is called after entries were applied, and after entries were stored, since a leader may do these in
@@ -116,16 +121,21 @@ func (s *snapshotter) run() {
 	}
 }
 
-// await waits until a snapshot is due. The log's size can make one due at any time, but the time to replay the log can
-// do so only after the pause. Each condition is checked again, because its token may be older than the last snapshot.
-// await reports false when the node closes.
+// await waits until a snapshot is due. The log's size can make one due at any time, but the other reasons can do so
+// only after the pause. Each condition is checked again, because its token may be older than the last snapshot. await
+// reports false when the node closes.
 func (s *snapshotter) await(pause time.Duration) bool {
-	var slow <-chan struct{}
+	var slow, unreadable <-chan struct{}
 	paused := time.After(pause)
 	for {
 		select {
 		case <-paused:
 			slow = s.slow
+			unreadable = s.unreadable
+		case <-unreadable:
+			if s.isDamaged() {
+				return true
+			}
 		case <-slow:
 			if s.isSlow() {
 				return true

@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 
@@ -58,6 +59,9 @@ var (
 	ErrDiverged = errors.New("this node's state diverged from the majority's: " +
 		"keep this --data-dir for a bug report, start the node with an empty one, " +
 		"and run `botnode setup` again, or without setup `botnode join`")
+	// ErrContradicted is returned for the directory of a node whose leader lacked entries that the node had committed.
+	ErrContradicted = errors.New("this node has committed writes that the cluster's leader lacks, and may have " +
+		"their last copy. The usual cause is a machine that was restored from an image, or from a copy of its disk")
 	// ErrBadID is returned for an id that can't be a node's.
 	ErrBadID = errors.New("a node id must be 1 to 100 letters, digits, dots, dashes or underscores: " +
 		"choose another --id")
@@ -100,6 +104,18 @@ type storage interface {
 // OpenIdentity locks the directory, creating it if need be, and reads or writes
 // its identity file.
 func OpenIdentity(dir, id string) (*Identity, error) {
+	i, err := openIdentity(dir, id)
+	if err != nil {
+		return nil, err
+	}
+	if err := i.checkContradicted(); err != nil {
+		return nil, errors.Join(fmt.Errorf("%s: %w", dir, err), i.Close())
+	}
+	return i, nil
+}
+
+// openIdentity is OpenIdentity, but accepts a directory with the mark of MarkContradicted.
+func openIdentity(dir, id string) (*Identity, error) {
 	if !ValidID(id) {
 		return nil, fmt.Errorf("%q: %w", id, ErrBadID)
 	}
@@ -128,7 +144,8 @@ func withUser(err error) error {
 // ErrNoIdentity means that no node has ever run on a directory.
 var ErrNoIdentity = errors.New("not a node's data directory: pass the correct one with --data-dir")
 
-// OpenExisting is OpenIdentity with the node id that the directory already has.
+// OpenExisting is OpenIdentity with the node id that the directory already has. It is for commands that
+// start no node, so it accepts a directory with the mark of MarkContradicted.
 func OpenExisting(dir string) (*Identity, error) {
 	b, err := os.ReadFile(filepath.Join(dir, identityFile))
 	if errors.Is(err, os.ErrNotExist) {
@@ -141,7 +158,13 @@ func OpenExisting(dir string) (*Identity, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
-	return OpenIdentity(dir, rec.NodeID)
+	return openIdentity(dir, rec.NodeID)
+}
+
+// IsMissing reports whether a directory has no identity file.
+func IsMissing(dir string) bool {
+	_, err := os.Lstat(filepath.Join(dir, identityFile))
+	return errors.Is(err, os.ErrNotExist)
 }
 
 // NodeOf returns the id of the node that a directory belongs to, or "" if the directory is new or unreadable.
@@ -160,7 +183,10 @@ func OpenMemory(m *Memory, id string) (*Identity, error) {
 		return nil, fmt.Errorf("%q: %w", id, ErrBadID)
 	}
 	i := &Identity{storage: m, now: time.Now}
-	return i, i.load(id)
+	if err := i.load(id); err != nil {
+		return i, err
+	}
+	return i, i.checkContradicted()
 }
 
 // ValidID accepts node ids: names that are safe in addresses, paths, labels and URLs.
@@ -193,7 +219,7 @@ func (i *Identity) load(id string) error {
 	if rec.NodeID != id {
 		return fmt.Errorf("%w (the directory's node id is %q, this node's is %q)", ErrOtherNode, rec.NodeID, id)
 	}
-	if rec.Diverged != "" {
+	if rec.Diverged != "" && !strings.HasPrefix(rec.Diverged, contradictedPrefix) {
 		return fmt.Errorf("%w (%s)", ErrDiverged, rec.Diverged)
 	}
 	i.rec = rec
@@ -207,6 +233,23 @@ func (i *Identity) MarkDiverged(why string) error {
 	rec := i.rec
 	rec.Diverged = why
 	return i.store(rec)
+}
+
+// contradictedPrefix begins the mark of MarkContradicted. It shares the field of MarkDiverged, so that older versions
+// refuse the directory too.
+const contradictedPrefix = "contradicted: "
+
+// MarkContradicted records that a leader lacks entries which this node has committed. No node starts on the directory
+// until Recover is called.
+func (i *Identity) MarkContradicted(why string) error {
+	return i.MarkDiverged(contradictedPrefix + why)
+}
+
+func (i *Identity) checkContradicted() error {
+	if why, isMarked := strings.CutPrefix(i.rec.Diverged, contradictedPrefix); isMarked {
+		return fmt.Errorf("%w (%s)", ErrContradicted, why)
+	}
+	return nil
 }
 
 func decodeRecord(b []byte) (record, error) {
@@ -377,6 +420,7 @@ func (i *Identity) Recover(clusterID string) error {
 	rec.Bootstrap = ""
 	rec.Joining = ""
 	rec.AwaitsVote = false
+	rec.Diverged = "" // the mark of MarkContradicted
 	return i.store(rec)
 }
 

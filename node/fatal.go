@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"fmt"
 
 	"go.uber.org/zap"
 
@@ -17,11 +18,12 @@ type fatal struct {
 	log      *zap.Logger
 }
 
-// raft handles a fatal error of Raft. If a leader has contradicted this node's log, the data directory is marked as
-// unusable, because the next start would discard committed entries.
+// raft handles a fatal error of Raft. If a leader has contradicted this node's log, the data directory is marked, so
+// that only a recovery can use it. Otherwise the next start might discard committed entries.
 func (f *fatal) raft(err error) {
 	if errors.Is(err, consensus.ErrContradicted) {
-		f.mark(err)
+		f.checkMark(f.identity.MarkContradicted(err.Error()))
+		err = fmt.Errorf("%w (%w)", membership.ErrContradicted, err)
 	}
 	f.end(err)
 }
@@ -32,14 +34,14 @@ func (f *fatal) state(err error) {
 		f.log.Error("this node's state differs from the majority's", zap.String("code", "state_diverged"),
 			zap.Uint64("index", diverged.Index), zap.Stringer("own", diverged.Own),
 			zap.Stringer("agreed", diverged.Agreed))
-		f.mark(diverged)
+		f.checkMark(f.identity.MarkDiverged(diverged.Error()))
 	}
 	f.end(err)
 }
 
-// mark records in the data directory that its data differs from the cluster's.
-func (f *fatal) mark(why error) {
-	if err := f.identity.MarkDiverged(why.Error()); err != nil {
+// checkMark logs a failure to record in the data directory that its data differs from the cluster's.
+func (f *fatal) checkMark(err error) {
+	if err != nil {
 		f.log.Error(
 			"this node's data differs from the cluster's, and the data directory couldn't be marked as unusable",
 			zap.String("code", "state_diverged"), zap.Error(err))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/membership"
+	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/transport"
 )
 
@@ -42,12 +43,22 @@ func (n *Node) onLink(e transport.LinkEvent) {
 			n.manager.Unreachable(peer)
 		}
 		if errors.Is(e.Err, transport.ErrWrongCluster) {
-			n.log.Error("a member of this cluster now belongs to another cluster",
-				zap.String("code", "other_cluster"), zap.String("peer", e.Peer.ID), zap.Error(e.Err))
+			n.logOtherCluster(e)
 			return
 		}
 		n.log.Info("peer is not responding", zap.String("peer", e.Peer.ID), zap.Error(e.Err))
 	}
+}
+
+// logOtherCluster logs that a member belongs to another cluster. Only a recovery makes this node's data obsolete.
+func (n *Node) logOtherCluster(e transport.LinkEvent) {
+	if backup.SaysObsolete(e.Err) {
+		n.log.Error("a member of this cluster now belongs to another cluster",
+			zap.String("code", "other_cluster"), zap.String("peer", e.Peer.ID), zap.Error(e.Err))
+		return
+	}
+	n.log.Warn("a node of another cluster answers at a member's address; keep this node's data, and check that node",
+		zap.String("code", "member_elsewhere"), zap.String("peer", e.Peer.ID), zap.Error(e.Err))
 }
 
 // recordLink records a link event, for the timeline and for measuring silences.

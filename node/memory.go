@@ -8,6 +8,7 @@ import (
 	"github.com/botnode/botnode/internal/storage/datakey"
 	"github.com/botnode/botnode/internal/storage/recordfile"
 	"github.com/botnode/botnode/membership"
+	"github.com/botnode/botnode/node/cluster"
 	"github.com/botnode/botnode/trust"
 )
 
@@ -51,6 +52,9 @@ func (m *Memory) log() *store.Memory {
 func (o *Options) openIdentity() (*membership.Identity, error) {
 	if o.Memory != nil {
 		return membership.OpenMemory(o.Memory.identity, o.ID)
+	}
+	if err := cluster.CheckIdentity(o.DataDir); err != nil {
+		return nil, err
 	}
 	return membership.OpenIdentity(o.DataDir, o.ID)
 }

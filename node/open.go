@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 
 	"go.uber.org/zap"
@@ -183,18 +184,25 @@ func (n *Node) makeManager() {
 	})
 }
 
-func (n *Node) openRaft() error {
-	caller := func(m transport.Method) consensus.Caller {
-		return consensus.CallerFunc(func(ctx context.Context, addr string, req []byte) ([]byte, error) {
-			return n.transport.Call(ctx, addr, m, req)
-		})
+// callRaft is the consensus.Caller of this node's Raft.
+func (n *Node) callRaft(ctx context.Context, addr string, req []byte) ([]byte, error) {
+	answer, err := n.transport.Call(ctx, addr, methodElection, req)
+	if _, isAnswer := errors.AsType[*transport.RemoteError](err); isAnswer {
+		err = fmt.Errorf("%w: %w", consensus.ErrCallRefused, err)
 	}
+	return answer, err
+}
+
+func (n *Node) openRaft() error {
+	propose := consensus.CallerFunc(func(ctx context.Context, addr string, req []byte) ([]byte, error) {
+		return n.transport.Call(ctx, addr, methodPropose, req)
+	})
 	r, err := consensus.Open(consensus.Options{
 		ID: n.o.ID, Addr: n.transport.Addr(), Dir: n.o.DataDir, LogStore: n.o.LogStore,
 		SegmentBytes: n.o.SegmentBytes,
 		Layer:        n.transport.RaftLayer(), Peer: peerOf,
 		Machine: keys.Machine{Machine: n.machine, Keys: n.keys.Keychain},
-		Caller:  caller(methodElection), Resolve: n.peers.Reach,
+		Caller:  consensus.CallerFunc(n.callRaft), Resolve: n.peers.Reach,
 		Key: n.dataKey, Encrypt: n.identity.DataKey() != "",
 		Effort:        n.machine.Effort,
 		MaxEntryBytes: transport.MaxMessage - forward.Overhead, // what a follower can forward
@@ -210,7 +218,7 @@ func (n *Node) openRaft() error {
 	n.acceptor = forward.NewAcceptor(r, encodeResults)
 	n.raft.Store(r)
 	n.proposer = forward.New(forward.Options{
-		Raft: r, Caller: caller(methodPropose), Encode: fsm.EncodeBatch, MaxCommandBytes: fsm.MaxCommand,
+		Raft: r, Caller: propose, Encode: fsm.EncodeBatch, MaxCommandBytes: fsm.MaxCommand,
 		EncodeResult: encodeResults, SplitResults: fsm.SplitResults, Logger: n.log.Named("proposer"),
 		BatchComes: n.manager.Collects,
 	})

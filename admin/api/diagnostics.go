@@ -65,6 +65,8 @@ type Examination struct {
 	// Linked and Gossips are the other nodes that it reaches over TCP and UDP.
 	Linked  []string `json:"linked"`
 	Gossips []string `json:"gossips"`
+	// AwaitsState means that the node was admitted, but lacks the list of members, and so has no links to them.
+	AwaitsState bool `json:"awaits_state,omitempty"`
 	// Lag is how many entries the node knows to be committed but hasn't applied.
 	Lag uint64 `json:"lag"`
 	// CertificateEnds is zero in a cluster without TLS.

@@ -44,6 +44,8 @@ type extentRecord struct {
 	file *os.File
 	seq  uint64
 	now  extent
+	// isBlank means that the file had only zeros when it was opened.
+	isBlank bool
 }
 
 // openExtent opens the record, or creates it in a new directory. known says that the directory isn't new, so the record
@@ -67,7 +69,7 @@ func openExtent(dir string, known bool) (*extentRecord, error) {
 	return r, nil
 }
 
-// read loads the newer slot that has a valid checksum. In a new directory both slots are zero.
+// read loads the newer slot that has a valid checksum. Both slots are zero until begin is called.
 func (r *extentRecord) read() error {
 	b := make([]byte, 2*slotSize)
 	n, err := r.file.ReadAt(b, 0)
@@ -94,12 +96,29 @@ func (r *extentRecord) read() error {
 	if !good && !empty {
 		return durable.ErrDamaged
 	}
+	r.isBlank = empty
 	return nil
+}
+
+// begin writes the first record, before the log has an entry. So a blank file beside entries has lost its contents.
+func (r *extentRecord) begin(lastIndex uint64) error {
+	if !r.isBlank {
+		return nil
+	}
+	if lastIndex > 0 {
+		return Damaged(PartLog, fmt.Errorf("%s has only zeros, although the Raft log has entries", r.file.Name()))
+	}
+	return r.put(extent{}, true)
 }
 
 // write stores e. With sync, e is durable when write returns.
 func (r *extentRecord) write(e extent, sync bool) error {
 	r.seq++
+	return r.put(e, sync)
+}
+
+// put is write under the current sequence number.
+func (r *extentRecord) put(e extent, sync bool) error {
 	b := make([]byte, 0, extentLen)
 	for _, v := range [...]uint64{r.seq, e.Base, e.Last, e.Commit, 0} {
 		b = order.AppendUint64(b, v)

@@ -123,6 +123,9 @@ func (l *checkedLog) verify() error {
 	if err != nil {
 		return err
 	}
+	if err := l.extent.begin(last); err != nil {
+		return err
+	}
 	snapshot := l.snapshot()
 	if err := l.extent.check(last, snapshot); err != nil {
 		return err

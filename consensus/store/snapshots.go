@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -44,6 +45,8 @@ type Snapshots struct {
 	encryption *encryption
 	// changing is held to finish or remove snapshots. A folder can't be removed while its checksum is being written.
 	changing sync.Mutex
+	// reported has as its keys the ids of the damaged snapshots that have been logged.
+	reported sync.Map
 }
 
 // openSnapshots opens a directory's snapshots, after deleting those that an earlier process left unfinished.
@@ -195,13 +198,28 @@ func (s *Snapshots) List() ([]*raft.SnapshotMeta, error) {
 	var good []*raft.SnapshotMeta
 	for _, m := range all {
 		if err := ignoreAbsent(s.checkMeta(m.ID)); err != nil {
-			s.log.Warn("a snapshot is damaged",
-				zap.String("code", "snapshot_damaged"), zap.String("id", m.ID), zap.Error(err))
+			if _, again := s.reported.LoadOrStore(m.ID, true); !again {
+				s.log.Warn("a snapshot is damaged",
+					zap.String("code", "snapshot_damaged"), zap.String("id", m.ID), zap.Error(err))
+			}
 			continue
 		}
 		good = append(good, m)
 	}
 	return good, nil
+}
+
+// ListWithNewest is List, but fails if the snapshot of Reach is no longer among them.
+func (s *Snapshots) ListWithNewest() ([]*raft.SnapshotMeta, error) {
+	reach := s.Reach()
+	list, err := s.List()
+	if err != nil {
+		return nil, err
+	}
+	if reach > 0 && !slices.ContainsFunc(list, func(m *raft.SnapshotMeta) bool { return m.Index >= reach }) {
+		return nil, fmt.Errorf("the snapshot at index %d is missing, or its meta.json is damaged", reach)
+	}
+	return list, nil
 }
 
 // seal writes the checksum of a snapshot's meta.json.

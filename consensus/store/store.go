@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/hashicorp/go-hclog"
@@ -168,6 +169,14 @@ func makePrivate(dir string) error {
 		return err
 	}
 	return os.Chmod(dir, 0o700) //nolint:gosec // a directory
+}
+
+// Exists reports whether Open has ever been called on a directory.
+func Exists(dir string) bool {
+	return slices.ContainsFunc([]string{voteFile, extentFile, walDir, boltFile}, func(name string) bool {
+		_, err := os.Lstat(filepath.Join(dir, name))
+		return err == nil
+	})
 }
 
 // isUsed reports whether a directory has a log or a snapshot. The vote and the extent are created before those.

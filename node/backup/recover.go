@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/consensus"
+	"github.com/botnode/botnode/consensus/store"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/storage/datakey"
@@ -51,11 +53,11 @@ func readRecovery(dir string) (f RecoveryRecord, err error) {
 	if errors.Is(err, os.ErrNotExist) {
 		return f, nil
 	}
-	if err == nil {
-		err = json.Unmarshal(b, &f)
-	}
 	if err != nil {
 		return f, fmt.Errorf("%s: %w", recoveryName, err)
+	}
+	if err := json.Unmarshal(b, &f); err != nil {
+		return f, fmt.Errorf("%w: %s: %w", store.ErrDamaged, recoveryName, err)
 	}
 	return f, nil
 }
@@ -86,10 +88,16 @@ func (p RecoveryRecord) ObsoleteHint(cluster string) string {
 	if !p.begun() || cluster != p.OldCluster {
 		return ""
 	}
-	return fmt.Sprintf("cluster %s lost its quorum and was recovered as %s, so this node's data is obsolete; "+
+	return fmt.Sprintf("cluster %s lost its quorum and was recovered as %s, so %s; "+
 		"start the node with an empty --data-dir, then run `botnode setup` again, or without setup `botnode join`",
-		cluster, p.NewCluster)
+		cluster, p.NewCluster, obsoleteText)
 }
+
+// obsoleteText is the part of ObsoleteHint by which the node that gets the hint recognizes it, in any version.
+const obsoleteText = "this node's data is obsolete"
+
+// SaysObsolete reports whether another node has refused this one with its ObsoleteHint.
+func SaysObsolete(refusal error) bool { return strings.Contains(refusal.Error(), obsoleteText) }
 
 // Recovery makes a cluster of one out of a surviving node's data directory after a majority is lost.
 // The directory is locked until Close.

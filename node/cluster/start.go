@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/consensus"
+	"github.com/botnode/botnode/consensus/store"
 	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/diagnostics/logthrottle"
 	"github.com/botnode/botnode/internal/operator/errs"
@@ -130,16 +131,27 @@ func (m *Member) reenrol(ctx context.Context) {
 // node as the voter that it was.
 var ErrLogMissing = errors.New("the data directory belongs to a cluster, but its Raft log is missing")
 
-// CheckLog refuses a directory that belongs to a cluster but has no log.
+// CheckIdentity refuses a directory that has lost its identity, which a first start writes before Raft's files. With a
+// new identity, the node would take its old log for that of a new cluster.
+func CheckIdentity(dir string) error {
+	if store.Exists(dir) && membership.IsMissing(dir) {
+		return fmt.Errorf("%w: %s has a Raft log, but its node.json is missing", store.ErrDamaged, dir)
+	}
+	return nil
+}
+
+// CheckLog refuses a directory that belongs to a cluster but has no log, or has a log but belongs to no cluster.
 func CheckLog(identity *membership.Identity, r *consensus.Raft) error {
-	if identity.ClusterID() == "" || identity.AwaitsVote() {
-		return nil
-	}
 	has, err := r.HasState()
-	if err == nil && !has {
-		err = ErrLogMissing
+	switch {
+	case err != nil:
+		return err
+	case has && identity.Pristine():
+		return fmt.Errorf("%w: it has a Raft log, but its node.json names no cluster", store.ErrDamaged)
+	case !has && identity.ClusterID() != "" && !identity.AwaitsVote():
+		return ErrLogMissing
 	}
-	return err
+	return nil
 }
 
 // JoinFailure is a failed attempt to join a peer.

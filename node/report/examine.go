@@ -87,6 +87,7 @@ func (c *Cluster) examineLocal(ctx context.Context) peers.Examination {
 	e.FreePercent = -1
 	e.Linked = []string{}
 	e.Gossips = []string{}
+	e.AwaitsState = !c.Peers.IsMember(c.Self.ID)
 	for _, s := range r.Servers() {
 		if s.ID == c.Self.ID {
 			continue

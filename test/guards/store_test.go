@@ -47,6 +47,20 @@ func storeGuards() []guard {
 			pkg:  "consensus", test: "TestLastAppendIsMissed",
 		},
 		{
+			name: "store/committed", protects: "A node that has restarted doesn't truncate entries that it has committed.",
+			file: "consensus/committed.go",
+			cut:  "max(r.fsm.applied.load(), r.store.Committed()); lo <= committed",
+			with: "r.fsm.applied.load(); lo <= committed",
+			test: "TestCommittedEntriesAreNotTruncated",
+		},
+		{
+			name: "store/last-copy", protects: "A leader's snapshot doesn't replace committed entries that the leader lacks.",
+			file: "consensus/committed.go",
+			cut:  "return k.compare(req.RPCHeader, req.Term, k.r.opts.RPCTimeout)",
+			with: "return nil",
+			test: "TestSnapshotWaitsForTheComparison",
+		},
+		{
 			name: "store/vote", protects: "A node that has lost its vote doesn't vote a second time.",
 			file: "consensus/store/vote.go",
 			cut:  "if errors.Is(err, os.ErrNotExist) && !known {",

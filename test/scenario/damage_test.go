@@ -4,6 +4,7 @@ package scenario
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -173,5 +174,120 @@ func TestWipedVoterHasNoVote(t *testing.T) {
 		c.KeyIs("b", "")
 		c.Answers(c.PingRate)
 		c.SameDigests()
+	})
+}
+
+// TestDamagedSnapshotOfTheLeader: a node that joins needs that snapshot, since the log below it is deleted.
+func TestDamagedSnapshotOfTheLeader(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, testcluster.FewGuilds(1))
+		joe := c.Start("joe", "--bootstrap")
+		c.WaitReady()
+		c.OK("joe", "kv", "put", "a", "1")
+		for _, tt := range []struct{ joiner, file string }{{"mike", "state.bin"}, {"robert", "meta.json"}} {
+			c.purge()
+			c.Lead("joe")
+			files, err := filepath.Glob(filepath.Join(joe.Dir, "snapshots", "*", tt.file))
+			must(t, err)
+			flip(t, files[0], 0, 1)
+			before := c.Logged("snapshot_damaged")
+			c.Start(tt.joiner)
+			c.Join(tt.joiner, "joe")
+			if n := c.Logged("snapshot_damaged") - before; n < 1 || n > 2 {
+				t.Errorf("the damage to %s is logged %d times", tt.file, n)
+			}
+		}
+		c.WaitReady()
+		c.KeyIs("a", "1")
+		c.SameDigests()
+	})
+}
+
+// TestLeaderWithoutASnapshotToSend: it can't write a new one for a while, either.
+func TestLeaderWithoutASnapshotToSend(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, testcluster.FewGuilds(1))
+		joe := c.Start("joe", "--bootstrap")
+		c.WaitReady()
+		c.purge()
+		snapshots := filepath.Join(joe.Dir, "snapshots")
+		must(t, os.RemoveAll(snapshots))
+		must(t, os.WriteFile(snapshots, nil, 0o600))
+		c.Start("mike", "--join", joe.Addr)
+		time.Sleep(15 * time.Second) // on the virtual clock: the links settle
+		res := c.CLI("joe", "doctor")
+		c.Wants("doctor", res.Code, 1, res.Stdout, "node mike has not received the cluster's state", "snapshot_failed")
+		if strings.Contains(res.Stdout, "cluster port") || strings.Contains(res.Stdout, "firewall") {
+			t.Errorf("doctor blames the network:\n%s", res.Stdout)
+		}
+		must(t, os.Remove(snapshots))
+		wait.Until(t, "mike has joined", func() bool { return c.Nodes["mike"].Proc.Logged("joined the cluster") })
+	})
+}
+
+// TestEachFileIsLost: the node refuses to start, and works again when the file is back.
+func TestEachFileIsLost(t *testing.T) {
+	harms := map[string]func(path string, size int64) error{
+		"missing": func(string, int64) error { return nil },
+		"empty":   func(path string, _ int64) error { return os.WriteFile(path, nil, 0o600) },
+		"zeroed": func(path string, size int64) error {
+			return errors.Join(os.WriteFile(path, nil, 0o600), os.Truncate(path, size))
+		},
+	}
+	run(t, func(t *testing.T) {
+		c := newCluster(t, testcluster.FewGuilds(1))
+		c.Secure()
+		c.OK("joe", "kv", "put", "a", "1")
+		c.purge()
+		c.OK("joe", "kv", "put", "b", "1")
+		c.powerOff("robert")
+		n := c.Nodes["robert"]
+		for _, pattern := range []string{
+			"node.json", "extent", "vote.json", "trust.json", "data-key.json", "wal/files.json", "wal/*.wal",
+			"snapshots/*/state.bin", "snapshots/*/meta.json",
+		} {
+			files, err := filepath.Glob(filepath.Join(n.Dir, pattern))
+			must(t, err)
+			path, intact := slices.Max(files), filepath.Join(c.Dir, "intact")
+			info, err := os.Stat(path)
+			must(t, err)
+			want := `"data_damaged"`
+			if pattern == "data-key.json" {
+				want = `"data_key_refused"`
+			}
+			must(t, os.Rename(path, intact))
+			for how, harm := range harms {
+				must(t, os.RemoveAll(path))
+				must(t, harm(path, info.Size()))
+				code, log := c.Exits(n)
+				c.Wants(pattern+" is "+how, code, 2, log, want)
+			}
+			must(t, os.Rename(intact, path))
+		}
+		c.Restart("robert")
+		c.WaitReady()
+		c.SameDigests()
+		for _, id := range []string{"joe", "mike"} {
+			c.lacks(c.Nodes[id].Proc.Log(), `"other_cluster"`)
+			c.lacks(c.Nodes[id].Proc.Log(), `"data_damaged"`)
+		}
+	})
+}
+
+// TestMemberFoundsAnotherCluster: it has lost its whole disk, and still has --bootstrap.
+func TestMemberFoundsAnotherCluster(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, testcluster.FewGuilds(1))
+		c.Three()
+		c.powerOff("robert")
+		n := c.Nodes["robert"]
+		must(t, os.RemoveAll(n.Dir))
+		n.Args = []string{"--bootstrap"}
+		c.Exits(n)
+		c.Restart("robert")
+		c.WaitReady()
+		for _, id := range []string{"joe", "mike"} {
+			c.lacks(c.Nodes[id].Proc.Log(), `"code":"other_cluster"`)
+		}
 	})
 }
