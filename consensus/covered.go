@@ -35,6 +35,10 @@ func (r *Raft) receive(rpc raft.RPC) {
 			err = r.receiveSnapshot(rpc, req)
 		}
 	case *raft.RequestVoteRequest:
+		if r.abstains() {
+			rpc.Respond(&raft.RequestVoteResponse{RPCHeader: req.RPCHeader, Term: req.Term}, nil)
+			return
+		}
 		req.LastLogTerm = r.candidateTerm(req.LastLogIndex, req.LastLogTerm)
 		r.wire.deliver(rpc)
 	case *raft.RequestPreVoteRequest:

@@ -19,13 +19,16 @@ import (
 type guard struct {
 	limit time.Duration
 	fatal func(error)
+	// isNeeded reports whether the cluster can't do without this node. A write then has no limit: a new process would
+	// wait for the same disk, and the bot would have lost its own process for nothing.
+	isNeeded func() bool
 	// failed holds the first failure, once there is one.
 	failed atomic.Pointer[error]
 	once   sync.Once
 }
 
 func newGuard(limit time.Duration, fatal func(error)) *guard {
-	return &guard{limit: limit, fatal: fatal}
+	return &guard{limit: limit, fatal: fatal, isNeeded: func() bool { return false }}
 }
 
 // fail returns the error of a failed operation. At the first failure it also blocks all later writes, and calls fatal.
@@ -45,7 +48,7 @@ func (g *guard) write(op string, f func() error) error {
 	if err := g.failed.Load(); err != nil {
 		return *err
 	}
-	w := newWatch(g.limit, func() {
+	w := newWatch(g.limit, g.isNeeded, func() {
 		_ = g.fail(op, fmt.Errorf("%w: not finished after %v", errStuck, g.limit))
 	})
 	defer w.stop()
@@ -66,15 +69,17 @@ const watchSteps = 10
 // consecutive steps, and a pause of the process costs only one step.
 type watch struct {
 	step time.Duration
-	late func()
+	// isExcused is asked once the limit is over, and again after each further step. While it is true, late is put off.
+	isExcused func() bool
+	late      func()
 
 	mu    sync.Mutex // guards what follows
 	timer *time.Timer
 	left  int // steps until late is called; 0 once fired or stopped
 }
 
-func newWatch(limit time.Duration, late func()) *watch {
-	w := &watch{step: limit / watchSteps, late: late, left: watchSteps}
+func newWatch(limit time.Duration, isExcused func() bool, late func()) *watch {
+	w := &watch{step: limit / watchSteps, isExcused: isExcused, late: late, left: watchSteps}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.timer = time.AfterFunc(w.step, w.tick)
@@ -88,7 +93,9 @@ func (w *watch) tick() {
 		w.mu.Unlock()
 		return
 	}
-	w.left--
+	if w.left > 1 || !w.isExcused() {
+		w.left--
+	}
 	late := w.left == 0
 	if !late {
 		w.timer.Reset(w.step)

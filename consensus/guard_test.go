@@ -253,7 +253,8 @@ func TestStalledDiskEndsTheLeader(t *testing.T) {
 func TestWatchCountsStepsAndNotTheClock(t *testing.T) {
 	t.Parallel()
 	late := 0
-	w := newWatch(time.Hour, func() { late++ })
+	never := func() bool { return false }
+	w := newWatch(time.Hour, never, func() { late++ })
 	for range watchSteps - 1 {
 		w.tick()
 	}
@@ -265,7 +266,7 @@ func TestWatchCountsStepsAndNotTheClock(t *testing.T) {
 	if late != 1 {
 		t.Errorf("late %d times, want once", late)
 	}
-	w = newWatch(time.Hour, func() { t.Error("late after its end") })
+	w = newWatch(time.Hour, never, func() { t.Error("late after its end") })
 	w.stop()
 	for range watchSteps {
 		w.tick()

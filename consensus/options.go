@@ -136,7 +136,7 @@ type Options struct {
 	// before it transfers the leadership (default 4 x Timeouts.Election).
 	EstablishTimeout time.Duration
 	// StoreTimeout is how long one write to the log store may take (default 5 s). If it takes longer, the disk counts
-	// as hanging, and Fatal is called.
+	// as hanging, and Fatal is called as soon as the other nodes are known to get on without this one.
 	StoreTimeout time.Duration
 	// StallTimeout is how long a leader's proposals may make no progress before it steps down (default 7 s, which is
 	// longer than a request or a write may take).
@@ -178,6 +178,8 @@ type Options struct {
 	// Metrics may be nil.
 	Metrics Metrics
 
+	// WrapStore may replace the parts of the store that was opened, so that a test can slow its writes down.
+	WrapStore func(*store.Store)
 	// wrapLog wraps the log store, so that tests can make its writes fail or hang.
 	wrapLog func(raft.LogStore) raft.LogStore
 	// leastLog is the minimum of new log that triggers a snapshot, however small the state is.

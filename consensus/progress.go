@@ -34,13 +34,34 @@ type Progress struct {
 	sending time.Time
 	// wasted is true after a request has outlasted its timeout and then failed, until a request succeeds.
 	wasted bool
-	slow   slowStreak
+	// unanswered is when the oldest request began that the follower has yet to answer, or zero. Heartbeats don't count.
+	unanswered time.Time
+	// slow has the round trips of heartbeats, which show the line. slowAppends has those of entries, which also show
+	// the follower's disk.
+	slow, slowAppends slowStreak
+}
+
+// send records the beginning of a request other than a heartbeat.
+func (p *Progress) send() {
+	p.sending = time.Now()
+	if p.unanswered.IsZero() {
+		p.unanswered = p.sending
+	}
+}
+
+// unansweredFor returns for how long the follower has owed the answer to a request other than a heartbeat.
+func (p Progress) unansweredFor() time.Duration {
+	if p.unanswered.IsZero() {
+		return 0
+	}
+	return time.Since(p.unanswered)
 }
 
 // sent records the end of the request that was in flight.
 func (p *Progress) sent(err error, timeout time.Duration) {
 	if err == nil {
 		p.wasted = false
+		p.unanswered = time.Time{}
 	} else if !errors.Is(err, errDial) && time.Since(p.sending) > timeout {
 		p.wasted = true
 	}
@@ -95,6 +116,26 @@ func (r *Raft) Progress() map[string]Progress {
 		}
 	}
 	return out
+}
+
+// answers reports whether a follower is in contact with its leader.
+func (r *Raft) answers(p Progress) bool { return time.Since(p.Answered) <= r.opts.Timeouts.slowFor() }
+
+// othersAreMajority reports whether this node leads, and the other voters that answer it and are fit form a majority.
+func (r *Raft) othersAreMajority(isFit func(Progress) bool) bool {
+	all := r.Progress()
+	voters := 0
+	fit := 0
+	for _, s := range r.Servers() {
+		if !s.Voter {
+			continue
+		}
+		voters++
+		if p := all[s.ID]; r.answers(p) && isFit(p) {
+			fit++
+		}
+	}
+	return 2*fit > voters
 }
 
 // followers records the Progress of each follower, because raft doesn't expose its own record.

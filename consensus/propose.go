@@ -199,7 +199,7 @@ func (p *proposals) wait() {
 // endWith makes a future's Error method return when stop is closed. That is needed because raft never answers for an
 // entry that is still in one of its queues when it stops. Raft's futures have an exported field for such a channel, but
 // their type isn't exported, so the field is set by reflection.
-func endWith(f raft.ApplyFuture, stop chan struct{}) {
+func endWith(f raft.Future, stop chan struct{}) {
 	v := reflect.ValueOf(f)
 	if v.Kind() != reflect.Pointer { // the future has failed already
 		return

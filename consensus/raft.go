@@ -26,6 +26,7 @@ type Raft struct {
 	fsm   *machineFSM
 	logs  *logCache
 	sizes *logSizes
+	disk  *timedLog
 	store *store.Store
 	// parallel is the layer of logs that may still be writing in the background.
 	parallel *parallelLog
@@ -70,6 +71,9 @@ func Open(o Options) (*Raft, error) {
 		r.cancel()
 		return nil, errors.Join(err, o.Layer.Close())
 	}
+	if o.WrapStore != nil {
+		o.WrapStore(st)
+	}
 	r.store = st
 	if err := r.finishInterrupted(); err != nil {
 		r.cancel()
@@ -112,15 +116,17 @@ func (r *Raft) undoHalfBootstrap() error {
 const keyTerm = "CurrentTerm"
 
 // start wraps raft's log store in this package's layers, and starts raft. From raft down to the disk the layers are
-// firstEntryHidden, logCache, tailLog, committedLog, parallelLog, logSizes and guardedLog.
+// firstEntryHidden, logCache, tailLog, committedLog, parallelLog, logSizes, guardedLog and timedLog.
 func (r *Raft) start() error {
 	g := newGuard(r.opts.StoreTimeout, r.fatal)
+	g.isNeeded = func() bool { return !r.othersCanGoOn() }
 	inner := r.store.Log
 	if r.opts.wrapLog != nil {
 		inner = r.opts.wrapLog(inner)
 	}
+	r.disk = &timedLog{LogStore: inner, limit: r.opts.Timeouts.slowTrip()}
 	applied := new(watermark)
-	guarded := &guardedLog{guard: g, inner: inner, stored: r.opts.Metrics.StoredLogs, applied: applied.load}
+	guarded := &guardedLog{guard: g, inner: r.disk, stored: r.opts.Metrics.StoredLogs, applied: applied.load}
 	r.store.Follow(r.liveCommit)
 	r.sizes = newLogSizes(guarded, r.store.Waste(), r.snapshots.noteProgress)
 	r.parallel = &parallelLog{LogStore: r.sizes, needsFollower: r.needsFollower}
@@ -139,6 +145,7 @@ func (r *Raft) start() error {
 	if err != nil {
 		return err
 	}
+	r.raft = rf
 	r.live.Store(rf)
 	return r.run(rf)
 }
@@ -170,7 +177,6 @@ func (r *Raft) newRaft(stable raft.StableStore) (_ *raft.Raft, err error) {
 
 // run starts this package's goroutines beside raft's.
 func (r *Raft) run(rf *raft.Raft) error {
-	r.raft = rf
 	r.fsm.applied.advance(rf.AppliedIndex())
 	r.snapshots.scheduleNext()
 	pieces, err := r.store.Pieces()
@@ -184,7 +190,7 @@ func (r *Raft) run(rf *raft.Raft) error {
 	r.elector.start()
 	r.snapshots.start()
 	r.wg.Go(r.watchStalls)
-	r.wg.Go(r.watchLine)
+	r.wg.Go(r.watchSlowness)
 	r.wire.wg.Go(func() { r.wire.pump(r.receive) })
 	if r.soleVoter() {
 		r.electSelf()

@@ -173,27 +173,16 @@ func (v *verifier) launch() {
 	}
 }
 
-// confirmQuorum repeats VerifyLeader until a majority has accepted a request that was sent after this call began: see
-// acks.
+// confirmQuorum waits until a majority has accepted a request that was sent after this call began: see acks.
 func (v *verifier) confirmQuorum() error {
 	begun := v.r.wire.acks.beginCheck()
-	limit := time.NewTimer(verifyTimeout)
-	defer limit.Stop()
-	for retry := false; ; retry = true {
+	giveUpAt := time.Now().Add(verifyTimeout)
+	for retry := false; time.Now().Before(giveUpAt); retry = true {
 		term := v.r.raft.CurrentTerm()
 		v.r.wire.support.note(term)
-		answer := make(chan error, 1)
-		go func() { answer <- v.r.raft.VerifyLeader().Error() }()
-		select {
-		case err := <-answer:
-			if errors.Is(err, raft.ErrLeadershipLost) {
-				return fmt.Errorf("%w: %w", ErrNotLeader, err)
-			}
-			if err != nil || v.r.wire.acks.quorum(v.r.Servers(), v.r.opts.ID, term, begun) {
-				return classify(err)
-			}
-		case <-limit.C:
-			return Unknown(context.DeadlineExceeded)
+		err := v.awaitHeartbeats(term, giveUpAt)
+		if err != nil || v.r.wire.acks.quorum(v.r.Servers(), v.r.opts.ID, term, begun) {
+			return err
 		}
 		// Raft also counts the answer of a non-voter, whose heartbeat may take no time. Without a pause this loop would
 		// then spin.
@@ -201,4 +190,60 @@ func (v *verifier) confirmQuorum() error {
 			time.Sleep(verifyPause)
 		}
 	}
+	return Unknown(context.DeadlineExceeded)
+}
+
+// diskPatience is how long a round waits for raft's main loop while that may be waiting for the disk.
+const diskPatience = 25 * time.Millisecond
+
+// awaitHeartbeats returns nil if this node leads in term, and its followers may have accepted further requests.
+//
+// VerifyLeader has heartbeats sent at once, but needs raft's main loop. While an append holds that loop up, the regular
+// heartbeats have to do, which don't need it. Otherwise a slow disk at the leader would stop every node from acting.
+func (v *verifier) awaitHeartbeats(term uint64, giveUpAt time.Time) error {
+	if v.waitsForDisk() {
+		time.Sleep(diskPatience)
+		return v.stillLeads(term)
+	}
+	answer := make(chan error, 1)
+	go func() {
+		future := v.r.raft.VerifyLeader()
+		endWith(future, v.r.proposals.stop) // nobody may wait for it when raft stops
+		answer <- future.Error()
+	}()
+	look := time.NewTicker(diskPatience)
+	defer look.Stop()
+	for {
+		select {
+		case err := <-answer:
+			if errors.Is(err, raft.ErrLeadershipLost) {
+				return fmt.Errorf("%w: %w", ErrNotLeader, err)
+			}
+			return classify(err)
+		case now := <-look.C:
+			if !now.Before(giveUpAt) {
+				return Unknown(context.DeadlineExceeded)
+			}
+			if v.waitsForDisk() {
+				return v.stillLeads(term)
+			}
+		}
+	}
+}
+
+// waitsForDisk reports whether an append has been going on for long. It is false during a restore, in which the main
+// loop replaces the state.
+func (v *verifier) waitsForDisk() bool {
+	if v.r.Disk().Waiting < diskPatience || !v.r.tenure.TryRLock() {
+		return false
+	}
+	v.r.tenure.RUnlock()
+	return true
+}
+
+func (v *verifier) stillLeads(term uint64) error {
+	if !v.r.lead.leads(term) {
+		return ErrNotLeader
+	}
+	return nil
 }

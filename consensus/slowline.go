@@ -9,30 +9,33 @@ import (
 )
 
 const (
-	// A round trip is slow if it takes longer than the heartbeat timeout divided by slowShare.
+	// A round trip or an append is slow if it takes longer than the heartbeat timeout divided by slowShare.
 	slowShare = 4
-	// A leader's line counts as slow after at least slowTrips slow round trips in a row, which have gone on for at
-	// least slowHeartbeats heartbeat timeouts. A pause of a process makes only one round trip slow.
+	// A line or a disk counts as slow after at least slowTrips slow round trips or appends in a row, which have gone on
+	// for at least slowHeartbeats heartbeat timeouts. A pause of a process or a disk makes only one of them slow.
 	slowTrips      = 3
 	slowHeartbeats = 2
 )
 
-// slowStreak counts the slow round trips to one follower since the last quick one.
+func (t Timeouts) slowTrip() time.Duration { return t.Heartbeat / slowShare }
+func (t Timeouts) slowFor() time.Duration  { return slowHeartbeats * t.Heartbeat }
+
+// slowStreak counts the slow round trips or appends since the last quick one.
 type slowStreak struct {
-	wasQuick    bool // the last round trip was quick
+	wasQuick    bool // the last one was quick
 	trips       int
-	first, last time.Time // when the first and the last of them ended
+	first, last time.Time // when the first and the last of them ended; last outlasts the streak
 }
 
-// note records a round trip that has just ended. Only a heartbeat can prolong a streak: any other request may also be
-// slow because of its size or the follower's disk.
-func (s *slowStreak) note(isSlow, wasHeartbeat bool) {
+// note records a round trip or an append that has just ended. Unless counts is true, it may be slow for another reason
+// than the one that is being watched, and so doesn't prolong the streak.
+func (s *slowStreak) note(isSlow, counts bool) {
 	if !isSlow {
-		*s = slowStreak{wasQuick: true}
+		*s = slowStreak{wasQuick: true, last: s.last}
 		return
 	}
 	s.wasQuick = false
-	if !wasHeartbeat {
+	if !counts {
 		return
 	}
 	s.last = time.Now()
@@ -42,36 +45,58 @@ func (s *slowStreak) note(isSlow, wasHeartbeat bool) {
 	s.trips++
 }
 
-// IsLineSlow reports, on the leader, whether the last round trips to a follower were slow.
-func (r *Raft) IsLineSlow(id string) bool { return r.Progress()[id].slow.trips >= slowTrips }
+func (s *slowStreak) hasLasted(d time.Duration) bool {
+	return s.trips >= slowTrips && s.last.Sub(s.first) >= d
+}
 
-// watchLine gives the leadership away if this node's line to the others is slow. Raft keeps such a leader as long as
-// its heartbeats get through, and the whole cluster would be as slow as that one line.
+// IsSlow reports, on the leader, whether a follower's line or disk has been slow lately. Such a node would give the
+// leadership away again.
+func (r *Raft) IsSlow(id string) bool {
+	p := r.Progress()[id]
+	return p.slow.hasLasted(0) || p.slowAppends.hasLasted(0)
+}
+
+// watchSlowness gives the leadership away if this node's disk or its line to the others is slow. Raft keeps such a
+// leader as long as its heartbeats get through, and the whole cluster would be as slow as that one disk or line.
 //
 // The leader can't know whether the others reach each other any faster. So the time that it waits doubles with each
-// attempt, until it finds its line quick again. That keeps the leadership from circling if all lines are slow.
-func (r *Raft) watchLine() {
-	shortest := slowHeartbeats * r.opts.Timeouts.Heartbeat
+// attempt, until it finds its line and its disk quick again. That keeps the leadership from circling if all are slow.
+func (r *Raft) watchSlowness() {
+	shortest := r.opts.Timeouts.slowFor()
 	patience := shortest
 	var tried time.Time
 	// The checks come with those of watchStalls, so that an idle node wakes no more often.
 	pause.Every(r.ctx, r.opts.StallTimeout/stallSteps, func(time.Time) {
 		slow, quick, voters := r.countLines(patience)
-		if 2*(quick+1) > voters {
+		disk := r.disk.state(patience)
+		if 2*(quick+1) > voters && disk.WasQuick {
 			patience = shortest
 		}
-		othersAreMajority := 2*slow > voters
-		if !othersAreMajority || time.Since(tried) < patience {
+		switch {
+		case time.Since(tried) < patience:
+			return
+		case 2*slow > voters:
+			r.log.Warn("the leader's round trips to the other nodes are slow; transferring the leadership",
+				zap.String("code", "leader_line_slow"), zap.Duration("over", r.wire.slowTrip))
+		// An election that needs the vote of a node with a slow disk takes seconds, and so would each commit after it.
+		case disk.IsSlow && r.othersAreMajority(r.appendsQuickly):
+			r.log.Warn("the leader's disk is slow, and those of the other nodes aren't; transferring the leadership",
+				zap.String("code", "leader_disk_slow"), zap.Duration("write", disk.Took))
+		default:
 			return
 		}
-		r.log.Warn("the leader's round trips to the other nodes are slow; transferring the leadership",
-			zap.String("code", "leader_line_slow"), zap.Duration("over", r.wire.slowTrip))
 		if err := r.TransferLeadership(r.ctx, ""); err != nil {
 			r.log.Warn("leadership transfer failed", zap.Error(err))
 		}
 		tried = time.Now()
 		patience *= 2
 	})
+}
+
+// appendsQuickly reports whether a follower has lately had no slow append, and isn't in the middle of one.
+func (r *Raft) appendsQuickly(p Progress) bool {
+	hasStayedQuick := p.slowAppends.wasQuick && time.Since(p.slowAppends.last) > r.opts.Timeouts.slowFor()
+	return hasStayedQuick && p.unansweredFor() <= r.wire.slowTrip
 }
 
 // countLines returns how many other voters this node has reached slowly for the given time, and how many quickly. Both
@@ -89,13 +114,13 @@ func (r *Raft) countLines(during time.Duration) (slow, quick, voters int) {
 			continue
 		}
 		voters++
-		if time.Since(p.Answered) > slowHeartbeats*r.opts.Timeouts.Heartbeat {
+		if !r.answers(p) {
 			continue
 		}
 		switch {
 		case p.slow.wasQuick:
 			quick++
-		case p.slow.trips >= slowTrips && p.slow.last.Sub(p.slow.first) >= during:
+		case p.slow.hasLasted(during):
 			slow++
 		}
 	}

@@ -156,6 +156,8 @@ func (r *Raft) Snapshot(ctx context.Context) error {
 	err := r.await(ctx, func() error {
 		r.snapshots.exclusive.Lock()
 		defer r.snapshots.exclusive.Unlock()
+		r.disk.isSnapshotting.Store(true)
+		defer r.disk.isSnapshotting.Store(false)
 		if err := r.setTrailing(); err != nil {
 			return err
 		}

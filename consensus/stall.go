@@ -3,6 +3,7 @@ package consensus
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -68,6 +69,9 @@ func (r *Raft) advance(awaited uint64) (now advance, waiting bool) {
 	if !r.OtherVoter(r.opts.ID) && r.applied() {
 		return now, false
 	}
+	if r.applied() && r.waitsForNeededDisk(all) {
+		return now, false
+	}
 	now = advance{term: r.Term(), applied: r.AppliedIndex()}
 	for _, s := range r.Servers() {
 		if !s.Voter {
@@ -81,6 +85,22 @@ func (r *Raft) advance(awaited uint64) (now advance, waiting bool) {
 		now.catchUp += min(all[s.ID].from, awaited)
 	}
 	return now, true
+}
+
+// waitsForNeededDisk reports whether the leader waits for a write of its own, which the guard judges, or for a follower
+// without which there is no majority. That follower lacks entries, so an election could only bring back this leader.
+func (r *Raft) waitsForNeededDisk(followers map[string]Progress) bool {
+	long := r.opts.StoreTimeout / 2
+	if r.Disk().Waiting > long {
+		return true
+	}
+	if r.othersAreMajority(func(Progress) bool { return true }) {
+		return false
+	}
+	return slices.ContainsFunc(r.Servers(), func(s Server) bool {
+		p := followers[s.ID]
+		return s.Voter && r.answers(p) && p.unansweredFor() > long
+	})
 }
 
 // applied reports whether the state machine has all that is committed.

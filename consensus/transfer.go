@@ -122,7 +122,7 @@ func notCurrent(ids []string, all map[string]Progress, last uint64, limit time.D
 }
 
 // transferTo makes a follower stand for election once it has the last entry. Proposals are rejected meanwhile, for two
-// election timeouts at most, because a candidate that lacks an entry would lose.
+// election timeouts at most (longer on a slow disk), because a candidate that lacks an entry would lose.
 func (r *Raft) transferTo(ctx context.Context, term uint64, id string) error {
 	if !r.proposals.suspended.CompareAndSwap(false, true) {
 		return fmt.Errorf("%w: %w", ErrNotLeader, raft.ErrLeadershipTransferInProgress)
@@ -130,9 +130,15 @@ func (r *Raft) transferTo(ctx context.Context, term uint64, id string) error {
 	defer r.proposals.suspended.Store(false)
 	complete := func() bool { return r.wire.followers.get(raft.ServerID(id), term).Match >= r.LastIndex() }
 	// Open proposals may still wait in raft's queue, so the log may yet grow. A proposal that is still open after half
-	// an election timeout has been appended, and only waits for the state machine.
-	appendedBy := time.Now().Add(r.opts.Timeouts.Election / 2)
-	r.awaitElectionTimeout(ctx, func() bool {
+	// an election timeout has been appended, and only waits for the state machine. A slow disk needs up to three
+	// appends for the queue, and would need many more syncs to remove an entry that the successor has missed.
+	election := r.opts.Timeouts.Election
+	appending := election / 2
+	if r.Disk().IsSlow {
+		appending += 2 * election
+	}
+	appendedBy := time.Now().Add(appending)
+	awaitAtMost(ctx, appending+election/2, func() bool {
 		allAppended := r.proposals.idle() || time.Now().After(appendedBy)
 		followerHasAll := allAppended && complete()
 		return followerHasAll || !r.lead.leads(term)
@@ -151,7 +157,7 @@ func (r *Raft) transferTo(ctx context.Context, term uint64, id string) error {
 			failed <- err
 		}
 	})
-	r.awaitElectionTimeout(ctx, func() bool { return !r.lead.leads(term) || len(failed) > 0 })
+	awaitAtMost(ctx, election, func() bool { return !r.lead.leads(term) || len(failed) > 0 })
 	switch {
 	case !r.lead.leads(term):
 		return nil
@@ -161,9 +167,9 @@ func (r *Raft) transferTo(ctx context.Context, term uint64, id string) error {
 	return Unknown(fmt.Errorf("%s did not start an election when asked to become the leader", id))
 }
 
-// awaitElectionTimeout waits until done reports true, ctx ends, or an election timeout has passed.
-func (r *Raft) awaitElectionTimeout(ctx context.Context, done func() bool) {
-	ctx, cancel := context.WithTimeout(ctx, r.opts.Timeouts.Election)
+// awaitAtMost waits until done reports true, ctx ends, or the limit has passed.
+func awaitAtMost(ctx context.Context, limit time.Duration, done func() bool) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	_ = pause.Poll(ctx, progressPoll, done) // the caller checks what has happened
 }

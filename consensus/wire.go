@@ -38,6 +38,8 @@ type wire struct {
 	followers *followers
 	// mutedUntil is the time before which no request is sent, or nil.
 	mutedUntil atomic.Pointer[time.Time]
+	// leaderCommit is the commit index in the last request of a leader that had one, also if raft has yet to take it.
+	leaderCommit atomic.Uint64
 	// follows reports whether this node is a follower in term.
 	follows func(term uint64) bool
 	// wanted reports whether this node still leads in term and still replicates to id.
@@ -68,7 +70,7 @@ func newWire(o Options, hl hclog.Logger, addrs raft.ServerAddressProvider,
 		layer: l, addr: raft.ServerAddress(o.Addr), rpcs: make(chan raft.RPC), done: make(chan struct{}),
 		wanted: wanted, follows: follows, limits: newAppendLimits(), acks: newAcks(), followers: newFollowers(commit),
 		timeout: o.RPCTimeout, pace: o.Timeouts.Pace, paced: o.Paced, support: newSupport(),
-		slowTrip: o.Timeouts.Heartbeat / slowShare,
+		slowTrip: o.Timeouts.slowTrip(),
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			ServerAddressProvider: addrs, Logger: hl, Stream: l, MaxPool: connsPerPeer,
 			// A value of 1 turns pipelining off. With pipelining a follower can stay stuck while its heartbeats look
@@ -129,6 +131,9 @@ func (w *wire) flush() bool {
 func (w *wire) received(rpc raft.RPC) {
 	if req, ok := rpc.Command.(*raft.AppendEntriesRequest); ok && req.Term > 0 {
 		w.support.note(req.Term)
+		if req.LeaderCommitIndex > 0 {
+			w.leaderCommit.Store(req.LeaderCommitIndex)
+		}
 	}
 }
 
@@ -188,7 +193,11 @@ func (w *wire) appendPortion(id raft.ServerID, target raft.ServerAddress,
 		}
 		w.followers.answered(id, req, resp.Success, sent)
 		w.followers.update(id, req.Term, func(p *Progress) {
-			p.slow.note(time.Since(sent) > w.slowTrip, isHeartbeat(req))
+			took := time.Since(sent)
+			p.slow.note(took > w.slowTrip, isHeartbeat(req))
+			if resp.Success && len(req.Entries) > 0 {
+				p.slowAppends.note(took > slowAppend(req.Entries, w.slowTrip), true)
+			}
 		})
 		if resp.Success {
 			w.acks.note(id, req.Term, sent)
@@ -205,7 +214,7 @@ func (w *wire) appendPortion(id raft.ServerID, target raft.ServerAddress,
 	for {
 		w.limits.truncate(id, req)
 		w.push.sending(id, target, req)
-		w.followers.update(id, req.Term, func(p *Progress) { p.sending = time.Now() })
+		w.followers.update(id, req.Term, (*Progress).send)
 		err := w.request(send)
 		w.followers.update(id, req.Term, func(p *Progress) { p.sent(err, w.timeout) })
 		w.push.answered(id, req, resp, err)

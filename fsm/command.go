@@ -124,6 +124,9 @@ const (
 	// The disk on which a node runs a worker.
 	KindReportDisk Kind = 59
 
+	// The disk of a node's log.
+	KindReportSlowDisk Kind = 130
+
 	// What Discord refuses to one node.
 	KindReportDiscord Kind = 69
 	KindReturnShard   Kind = 55
@@ -279,6 +282,8 @@ var table = map[Kind]func() Command{
 	KindAnnounceTransfer: func() Command { return new(AnnounceTransfer) },
 
 	KindReportDisk: func() Command { return new(ReportDisk) },
+
+	KindReportSlowDisk: func() Command { return new(ReportSlowDisk) },
 
 	KindReportDiscord: func() Command { return new(ReportDiscord) },
 	KindReturnShard:   func() Command { return new(ReturnShard) },

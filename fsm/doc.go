@@ -26,7 +26,7 @@
 //
 // The core of a cluster:
 //
-//   - Nodes: nodes.go, nodediscord.go, outdated.go, handlers.go, placement.go, leadership.go
+//   - Nodes: nodes.go, nodediscord.go, nodedisk.go, outdated.go, handlers.go, placement.go, leadership.go
 //   - Shards: shards.go, shardset.go, shardreturn.go, pins.go, manual.go, growth.go
 //   - Gateway sessions: events.go, fragments.go, permits.go, reidentify.go, presence.go, succession.go, fingerprint.go
 //   - The journal: journal.go, audience.go, skips.go, readers.go, backlog.go, done.go, fail.go, yield.go,

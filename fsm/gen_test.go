@@ -280,6 +280,9 @@ func (g *gen) rare(s *State) Command {
 	case 1:
 		return &Forget{ID: g.node().ID}
 	case 2:
+		if g.flip("slow disk") {
+			return &ReportSlowDisk{Node: g.node(), IsSlow: g.flip("on")}
+		}
 		if g.flip("outdated") {
 			return &MarkOutdated{ID: g.node().ID, On: g.flip("on")}
 		}

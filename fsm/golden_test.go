@@ -148,6 +148,7 @@ func samples() map[Kind]Command {
 		KindAnnounceTransfer: &AnnounceTransfer{1, RecentMoves{joe, 2, 3}},
 		KindCountSuperseded:  &CountSuperseded{ConsumerRef{"b", WorkerConsumer}, 1, 2},
 		KindMarkOutdated:     &MarkOutdated{ID: "joe", On: true},
+		KindReportSlowDisk:   &ReportSlowDisk{Node: joe, IsSlow: true},
 		KindReportDiscord:    &ReportDiscord{Node: joe, IsLacking: true},
 		KindReturnShard:      &ReturnShard{Bot: "b", Shard: ShardKey{2, 1}, Epoch: 3, To: joe},
 		KindReportDisk:       &ReportDisk{Bot: "b", Node: joe, IsFull: true},

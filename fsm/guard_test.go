@@ -114,6 +114,20 @@ func clusterCases() []guardCase {
 			holds: func(b *bench) bool { return !b.state.IsOutdated("joe") },
 		},
 		{name: "mark a stranger as outdated", cmd: &MarkOutdated{ID: "x", On: true}, code: Refused},
+		{
+			name: "a disk stays slow for a new process", before: []Command{&ReportSlowDisk{Node: joe, IsSlow: true}},
+			cmd:   &Up{Node: NodeRef{ID: "joe", Inc: joe.Inc + 1}},
+			holds: func(b *bench) bool { return b.state.HasSlowDisk("joe") && !b.state.HasSlowDisk("mike") },
+		},
+		{
+			name: "a node that has left has no slow disk", before: []Command{&ReportSlowDisk{Node: joe, IsSlow: true}},
+			cmd:   &Forget{ID: "joe"},
+			holds: func(b *bench) bool { return !b.state.HasSlowDisk("joe") },
+		},
+		{
+			name: "a dead process reports its disk", before: []Command{&Down{Node: joe}},
+			cmd: &ReportSlowDisk{Node: joe, IsSlow: true}, code: noNode.Code,
+		},
 		{name: "rules", cmd: &Rules{N: KnownRules}, holds: func(b *bench) bool { return b.state.Rules == KnownRules }},
 		{name: "older rules", cmd: &Rules{N: 0}, code: Refused, msg: "can't go back to an older data format"},
 		{name: "state hash", cmd: &StateHash{HashPoint{Index: 7}}, holds: func(b *bench) bool { return b.state.Agreed().Index == 7 }},

@@ -228,7 +228,7 @@ func retainsBytes(cmd Command) bool {
 	switch cmd := cmd.(type) {
 	case *Events, *Fragment, *Fail, *Yield, *Permit, *ReleasePermit, *Grant, *Up, *Down, *Disconnect,
 		*Connect, *Import, *Sweep, *Succession, *Succeed, *Settle, *ReportDiscord, *ReturnShard, *Repair,
-		*CountMembers:
+		*CountMembers, *ReportSlowDisk:
 		return false
 	case *RememberAnswers, *Offer, *BeginCopy, *UpdateCopy, *Leave, *Ack, *RestartConsumer, *DropConsumer,
 		*ReportHazard, *DescribeCopy, *EndLingering, *ReportUse, *ReportFindings, *PutDeferral, *AddHistory,

@@ -163,6 +163,7 @@ func (c *Forget) apply(s *State) Result {
 	n.Draining = false
 	n.Outdated = false
 	n.LacksDiscord = false
+	n.HasSlowDisk = false
 	n.Enlisted = false
 	return Result{}
 }
@@ -237,6 +238,7 @@ func (c *Renew) apply(s *State) Result {
 		n.Inc = 0
 		n.Outdated = false // a backup doesn't know what the hosts have now
 		n.LacksDiscord = false
+		n.HasSlowDisk = false
 		n.Enlisted = false
 	}
 	clear(s.handlers)

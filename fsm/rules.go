@@ -93,7 +93,8 @@ var rulesOf = map[Kind]uint64{
 	KindRepair:       rulesRepair,
 	KindCountMembers: rulesRepair,
 
-	KindMarkOutdated: RulesOutdated,
+	KindMarkOutdated:   RulesOutdated,
+	KindReportSlowDisk: rulesSlowDisk,
 
 	KindErase:        rulesErasure,
 	KindErased:       rulesErasure,
@@ -242,6 +243,8 @@ const (
 	rulesRefusedResume = 11 // a planned move is undone if Discord refuses the new owner's RESUME
 
 	rulesGivenUp = 12 // an entry whose runner dies while it runs alone is failed by its next runner
+
+	rulesSlowDisk = 12 // shards, fail-backs and the leadership avoid a node whose disk is slow
 
 	rulesImplied     = 12 // the cache makes the changes that an event implies, and for which Discord sends no event
 	rulesWholeBefore = 12 // an entry's old object has its guild's id, and the old emojis and stickers are kept too

@@ -22,6 +22,13 @@ var addedFields = [...]savedField{
 		write:   (*writer).bool,
 		read:    (*reader).bool,
 	},
+	2: addedField[Node, bool]{
+		rules:   rulesSlowDisk,
+		holders: func(s *State) []*Node { return sortedValues(s.nodes) },
+		field:   func(n *Node) *bool { return &n.HasSlowDisk },
+		write:   (*writer).bool,
+		read:    (*reader).bool,
+	},
 }
 
 // savedField is an addedField of any type.

@@ -20,6 +20,9 @@ func TestGoldenAddedFields(t *testing.T) {
 	b = setup(t)
 	b.must(&Rules{N: RulesOutdated}, &MarkOutdated{ID: "joe", On: true})
 	lines.Add("Node.Outdated", b.state.encodeAddedFields())
+	b = setup(t)
+	b.must(&Rules{N: rulesSlowDisk}, &ReportSlowDisk{Node: joe, IsSlow: true})
+	lines.Add("Node.HasSlowDisk", b.state.encodeAddedFields())
 	golden(t, "fields.txt", lines.String())
 }
 

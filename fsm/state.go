@@ -53,6 +53,8 @@ type Node struct {
 	LacksDiscord bool
 	// Outdated is the last MarkOutdated: see State.IsOutdated.
 	Outdated bool
+	// HasSlowDisk is the node's last ReportSlowDisk: see State.HasSlowDisk.
+	HasSlowDisk bool
 }
 
 // Shard is one gateway session and who owns it.

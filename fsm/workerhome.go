@@ -158,7 +158,7 @@ func (x reconciler) returnTarget() NodeRef {
 			if cp.State < CopyActive || isChild(cp) {
 				continue
 			}
-			if next := x.betterPlaced(cp); next != nil {
+			if next := x.betterPlaced(cp); next != nil && !x.s.HasSlowDisk(next.Node.ID) {
 				return next.Node
 			}
 		}

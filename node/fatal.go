@@ -8,12 +8,14 @@ import (
 
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/storage/disk"
 	"github.com/botnode/botnode/membership"
 )
 
 // fatal ends a node that must not go on. A fault that would survive a restart is marked on disk.
 type fatal struct {
 	identity *membership.Identity
+	dir      string      // the data directory
 	end      func(error) // Options.Fatal
 	log      *zap.Logger
 }
@@ -25,7 +27,7 @@ func (f *fatal) raft(err error) {
 		f.checkMark(f.identity.MarkContradicted(err.Error()))
 		err = fmt.Errorf("%w (%w)", membership.ErrContradicted, err)
 	}
-	f.end(err)
+	f.end(disk.NameInodes(f.dir, err))
 }
 
 // state handles a fatal error of the state machine, such as a state that differs from the other nodes'.

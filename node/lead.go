@@ -45,7 +45,7 @@ func (n *Node) followLeadership(life context.Context, changes <-chan consensus.L
 // followWorker gives the leadership to the node that runs the worker. A failure only costs some speed.
 func (n *Node) followWorker(ctx context.Context, id string) {
 	r := n.raft.Load()
-	if r.IsLineSlow(id) { // that node would give the leadership away again
+	if r.IsSlow(id) {
 		return
 	}
 	if err := r.TransferLeadership(ctx, id); err != nil {
@@ -108,8 +108,7 @@ func (n *Node) resignIfUnfit(ctx context.Context) {
 			}
 		})
 		for _, id := range successors {
-			// A node with a slow line would give the leadership away again.
-			if !r.IsLineSlow(id) && r.TransferLeadership(ctx, id) == nil {
+			if !r.IsSlow(id) && r.TransferLeadership(ctx, id) == nil {
 				n.log.Info("gave the leadership to a node that "+gain, zap.String("to", id))
 				return
 			}

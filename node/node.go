@@ -17,6 +17,7 @@ import (
 	"github.com/botnode/botnode/internal/base/cleanup"
 	"github.com/botnode/botnode/internal/diagnostics/story"
 	"github.com/botnode/botnode/internal/storage/datakey"
+	"github.com/botnode/botnode/internal/storage/disk"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/node/bots"
@@ -103,7 +104,7 @@ func New(o Options) (_ *Node, err error) {
 	defer func() {
 		if err != nil {
 			n.cancel()
-			err = errors.Join(err, n.cleanups.Run())
+			err = errors.Join(disk.NameInodes(o.stateDir(), err), n.cleanups.Run())
 		}
 	}()
 	if err := n.identify(); err != nil {
@@ -209,7 +210,7 @@ func (n *Node) Start() error {
 		func(ctx context.Context) { followQuorum(ctx, n.Replica, n.log) },
 		func(ctx context.Context) { n.backlog.follow(ctx, r, n.log) },
 		func(ctx context.Context) { n.bots.FollowLeader(ctx, r.Leadership()) },
-		n.bots.FollowConfigs, n.bots.FollowTokens, n.bots.CheckDiscord, n.followEnv,
+		n.bots.FollowConfigs, n.bots.FollowTokens, n.bots.CheckDiscord, n.followEnv, n.watchDisk,
 		eraser.Follow, eraser.FollowAges,
 		n.backups.Run, n.warnIfNotHeld, n.encryptExisting,
 		n.stories.Write, n.stories.FollowBots, n.logs.Write,

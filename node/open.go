@@ -78,7 +78,9 @@ func (n *Node) openState() {
 	})
 }
 
-func (n *Node) fatal() *fatal { return &fatal{identity: n.identity, end: n.o.Fatal, log: n.log} }
+func (n *Node) fatal() *fatal {
+	return &fatal{identity: n.identity, dir: n.o.stateDir(), end: n.o.Fatal, log: n.log}
+}
 
 // listen binds the cluster port, and registers the methods that other nodes may call.
 func (n *Node) listen() error {
@@ -199,8 +201,8 @@ func (n *Node) openRaft() error {
 	})
 	r, err := consensus.Open(consensus.Options{
 		ID: n.o.ID, Addr: n.transport.Addr(), Dir: n.o.DataDir, LogStore: n.o.LogStore,
-		SegmentBytes: n.o.SegmentBytes,
-		Layer:        n.transport.RaftLayer(), Peer: peerOf,
+		SegmentBytes: n.o.SegmentBytes, WrapStore: n.o.WrapStore,
+		Layer: n.transport.RaftLayer(), Peer: peerOf,
 		Machine: keys.Machine{Machine: n.machine, Keys: n.keys.Keychain},
 		Caller:  consensus.CallerFunc(n.callRaft), Resolve: n.peers.Reach,
 		Key: n.dataKey, Encrypt: n.identity.DataKey() != "",

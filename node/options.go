@@ -210,6 +210,8 @@ type Options struct {
 	HashEvery uint64
 	// SegmentBytes is the size of a file of the log; 0 for the default. For tests, which start many nodes.
 	SegmentBytes int
+	// WrapStore is that of consensus.Options. For tests, which slow a node's disk down.
+	WrapStore func(*store.Store)
 	// Metrics may be nil.
 	Metrics Metrics
 	// Inspect adds files to this node's part of a debug bundle (DebugBundle). May be nil.

@@ -92,7 +92,7 @@ func (m *Manager) renewFresh(ctx context.Context) {
 		err = errors.New("a leader election took place during the request")
 	}
 	if err == nil && !m.Fresh() {
-		err = m.catchUp(ctx, answer)
+		err = m.catchUp(ctx, answer, sent)
 	}
 	if err != nil {
 		if before && !m.Fresh() {
@@ -138,18 +138,32 @@ func (m *Manager) Waiting() []string {
 	return nil
 }
 
+// catchUpGoal is the index that a node has to apply in order to become fresh. It holds for the answers that come before
+// until. Only renewFresh uses it.
+type catchUpGoal struct {
+	index uint64
+	until protocol.Time
+}
+
 // catchUp waits until this node has applied what the leader had applied when it answered. A node whose process was
 // suspended gets the answer before it learns that its shards were given away meanwhile. Without the wait it would
 // resume sessions that other nodes own by now. A node that is still fresh needn't wait, since the leader gives none of
 // its shards away without its knowledge.
-func (m *Manager) catchUp(ctx context.Context, answer []byte) error {
+//
+// For the same reason the first answer's index stays the goal, as long as the answers follow each other closely enough
+// to keep a node fresh. A node with a slow disk is always behind the newest index, and would never be fresh again.
+func (m *Manager) catchUp(ctx context.Context, answer []byte, sent protocol.Time) error {
 	index, n := binary.Uvarint(answer)
 	if n <= 0 {
 		return errors.New("malformed response from the leader")
 	}
+	if m.now() >= m.catchUpGoal.until {
+		m.catchUpGoal.index = index
+	}
+	m.catchUpGoal.until = sent + m.o.Timing.Fresh
 	for {
 		changed := m.o.Machine.Changed()
-		if m.o.Machine.Index() >= index {
+		if m.o.Machine.Index() >= m.catchUpGoal.index {
 			return nil
 		}
 		select {

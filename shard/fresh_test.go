@@ -50,6 +50,38 @@ func TestFreshOnlyWhenCaughtUp(t *testing.T) {
 	})
 }
 
+// runsAway is a cluster whose leader has applied one more entry at each answer.
+type runsAway struct {
+	fakeCluster
+	index uint64
+}
+
+func (c *runsAway) Call(context.Context, string, []byte) ([]byte, error) {
+	c.index++
+	return binary.AppendUvarint(nil, c.index), nil
+}
+
+func TestNodeThatStaysBehindBecomesFresh(t *testing.T) {
+	for name, gap := range map[string]time.Duration{"answers in a row": 0, "after a silence": time.Second} {
+		simtest.Sub(t, name, func(t *testing.T) {
+			machine := fsm.NewMachine()
+			m := NewManager(Options{Self: refJoe, Machine: machine, Cluster: &runsAway{fakeCluster{leader: "mike"}, 0}})
+			ask := func() {
+				ctx, cancel := context.WithTimeout(t.Context(), m.o.Timing.Fresh/2)
+				defer cancel()
+				m.renewFresh(ctx)
+			}
+			ask()
+			newFakeProposer(machine).do(&fsm.Up{Node: refJoe})
+			time.Sleep(gap) // on the virtual clock
+			ask()
+			if m.Fresh() != (gap == 0) {
+				t.Errorf("fresh: %v", m.Fresh())
+			}
+		})
+	}
+}
+
 // slow is a cluster whose leader takes a while to answer.
 type slow struct {
 	fakeCluster

@@ -52,7 +52,8 @@ type Manager struct {
 	leaving atomic.Bool              // see SetLeaving
 	started atomic.Bool              // Start was called; changes replayed before that needn't be queued
 	// stalledAt is protocol.Leader.StalledAt.
-	stalledAt atomic.Int64
+	stalledAt   atomic.Int64
+	catchUpGoal catchUpGoal
 	// repairing has, by the bot's name, the *ownerLoop whose turn it is to repair its shard's cache. Each bot has a
 	// turn of its own, because a successor may wait for hours for its bot's next session start.
 	repairing sync.Map

@@ -116,6 +116,7 @@ func (l *Local) Report() status.Report {
 		HandlersRun: st.Started.Load(),
 		Backup:      l.Backups.Report(),
 		Disk:        l.space(),
+		SlowWriteMS: l.Raft.Disk().SlowWrite().Milliseconds(),
 		Problems:    l.Problems.list(),
 		Waiting:     l.Waiting.count(),
 		Followers:   l.followers(),

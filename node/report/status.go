@@ -169,6 +169,7 @@ func (c *Cluster) facts(st *api.Status, reports map[string]status.Report) status
 	c.State.View(func(s *fsm.State) {
 		f.RemovedBots = s.RemovedBots()
 		f.Discord = status.DiscordFactsOf(s)
+		f.SlowDisks = slices.DeleteFunc(s.Nodes(), func(id string) bool { return !s.HasSlowDisk(id) })
 		for _, name := range s.BotNames() {
 			f.Configs[name] = s.Bot(name).Config
 			f.SessionIntents[name] = sessionIntents(s.Bot(name))

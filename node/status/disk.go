@@ -2,8 +2,10 @@ package status
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
@@ -27,6 +29,15 @@ func lowOnSpace(s *disk.Space) bool {
 // so operators need an early warning.
 func diskProblems(reports map[string]Report) (out []api.Problem) {
 	for id, rep := range reports {
+		if rep.Disk != nil && rep.Disk.IsLowOnInodes() {
+			out = append(out, api.Problem{
+				Code: "disk_low",
+				Message: fmt.Sprintf("the disk of node %s has %d of %d inodes left: "+
+					"the node exits when it can't create a file", id, rep.Disk.FreeInodes, rep.Disk.Inodes),
+				Hint: "delete files that aren't needed on the node's --data-dir disk, but none in that directory; " +
+					"`du --inodes -x` finds where the most are",
+			})
+		}
 		if !lowOnSpace(rep.Disk) {
 			continue
 		}
@@ -39,6 +50,27 @@ func diskProblems(reports map[string]Report) (out []api.Problem) {
 	}
 	slices.SortFunc(out, func(a, b api.Problem) int { return strings.Compare(a.Message, b.Message) })
 	return out
+}
+
+// slowDisks reports the nodes whose writes are slow or hang, and those that are still avoided because they were.
+func (f *finder) slowDisks() {
+	for _, id := range slices.Sorted(maps.Keys(f.Reports)) {
+		if ms := f.Reports[id].SlowWriteMS; ms > 0 {
+			f.add("disk_slow", "look for what else uses that node's --data-dir disk, or give it a faster one",
+				"the disk of node %s is slow: a write takes %v", id, time.Duration(ms)*time.Millisecond)
+		} else if slices.Contains(f.SlowDisks, id) {
+			f.note("disk_was_slow", "that ends when the disk has been quick for 30 s, or up to 16 min after relapses",
+				"the disk of node %s was slow: shards, the leadership and fail-backs avoid that node", id)
+		}
+	}
+}
+
+// staleCure names the likely reason why no leader answers this node.
+func (f *finder) staleCure() string {
+	if f.Reports[f.Status.ID].SlowWriteMS > 0 {
+		return "check this node's disk, which is slow"
+	}
+	return "check the network between the nodes"
 }
 
 // fullDisks reports the nodes on which a worker's writes would fail.

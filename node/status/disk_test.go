@@ -24,3 +24,15 @@ func TestDiskIsLow(t *testing.T) {
 		}
 	}
 }
+
+func TestDiskIsLowOnInodes(t *testing.T) {
+	for inodes, want := range map[[2]uint64]bool{
+		{0, 0}: false, {0, 5}: true, {99, 1000}: true, {100, 1000}: false, {9999, 1 << 20}: true, {10_000, 1 << 20}: false,
+	} {
+		s := disk.Space{Free: 1 << 40, Total: 1 << 40, FreeInodes: inodes[0], Inodes: inodes[1]}
+		p := diskProblems(map[string]Report{"mike": {Disk: &s}})
+		if isLow := len(p) == 1 && strings.Contains(p[0].Message, "inodes"); isLow != want {
+			t.Errorf("%+v: %+v", s, p)
+		}
+	}
+}

@@ -33,6 +33,8 @@ type Report struct {
 	Disk        *disk.Space    `json:"disk,omitempty"`
 	// Stopping means that the node has been told to stop. Older versions don't say.
 	Stopping bool `json:"stopping,omitempty"`
+	// SlowWriteMS is how long a write to the node's log takes, while its disk is slow or hangs.
+	SlowWriteMS int64 `json:"slow_write_ms,omitempty"`
 	// ClusterName is the node's --cluster-name.
 	ClusterName string `json:"cluster_name,omitempty"`
 	// Bots names the bots in the node's settings. Older versions don't say.

@@ -54,6 +54,8 @@ type Facts struct {
 	Gaps map[string][]fsm.GapRecord
 	// Discord is what Discord refuses to single nodes.
 	Discord DiscordFacts
+	// SlowDisks names the nodes of which fsm.State.HasSlowDisk is true.
+	SlowDisks []string
 	// RemovedBots names the bots that an operator has removed.
 	RemovedBots []string
 	// Requirements has an element for each bot that this node runs.
@@ -116,6 +118,7 @@ func Problems(facts Facts) (problems, notes []api.Problem) {
 		f.rules()
 		f.held()
 	}
+	f.slowDisks()
 	f.out = append(f.out, diskProblems(f.Reports)...)
 	f.out = append(f.out, reportedProblems(f.Reports)...)
 	if f.DivergedAt != nil {
@@ -159,7 +162,7 @@ func (f *finder) cluster() {
 			"no leader is known: %d voters are alive, and %d are needed", st.Quorum.Have, st.Quorum.Need)
 	}
 	if st.Stale {
-		f.add("stale", "check the network between the nodes",
+		f.add("stale", f.staleCure(),
 			"no recent contact with a leader: this node handles no events, and its status may be stale")
 	}
 	if len(f.Waiting) > 0 {

@@ -28,6 +28,8 @@ func describeHome(s *fsm.State, b *fsm.Bot, active *fsm.Copy, now time.Time) api
 		switch isHome := slices.Contains(home.Nodes, n.Node.ID); {
 		case isHome && s.LacksDiscord(n.Node):
 			home.Unfit = n.Node.ID + " has lost Discord, and has to reach it for a while"
+		case isHome && s.HasSlowDisk(n.Node.ID):
+			home.Unfit = "the disk of " + n.Node.ID + " is slow, or was a short while ago"
 		case isHome && n.DiskIsFull:
 			home.Unfit = "the disk of " + n.Node.ID + " is full"
 		}

@@ -98,6 +98,7 @@ type Leader struct {
 	earlierTermsEnd Time     // see EarlierTermsEnded; Established until it is known
 
 	upToDateTargetAt Time // when a node that isn't outdated was last a target
+	slowDisks        slowDisks
 
 	answeredAt    map[fsm.NodeRef]Time // when each node's request for freshness was last answered
 	firstUp       map[fsm.NodeRef]Time // when this leader first saw each live process up
@@ -261,6 +262,8 @@ type liveNode struct {
 	target bool
 	// lacksOnlyAPI means that the node would be a target if it reached Discord's API.
 	lacksOnlyAPI bool
+	// hasSlowDisk means that the node gets no shard by a planned move, unless the owner has to give it up.
+	hasSlowDisk bool
 	// up is the node's continuous uptime, as seen by this leader.
 	up        time.Duration
 	weight    uint32
@@ -306,6 +309,7 @@ func (l *Leader) planNodes(now Time, s *fsm.State) map[string]liveNode {
 	}
 	excludeWithoutDiscord(s, live)
 	l.excludeOutdated(now, s, live)
+	l.avoidSlowDisks(now, s, live)
 	return live
 }
 

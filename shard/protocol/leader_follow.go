@@ -77,6 +77,10 @@ func (l *Leader) planLeadership(now Time, s *fsm.State, b *fsm.Bot) {
 	if slices.ContainsFunc(b.WorkerNodes(), func(n fsm.WorkerNode) bool { return n.DiskIsFull }) {
 		return
 	}
+	// A node with a slow disk would lead slowly, and needs seconds for an election, in which it stops acting.
+	if len(l.slowDisks.nodes) > 0 {
+		return
+	}
 	// The next leader wouldn't know of this one's moves, nor of the failures that it has seen.
 	isUnsettled := func(sh fsm.Shard) bool { return l.Moving(b.Name, sh.Key) || (sh.SID == "" && !sh.Parked) }
 	if l.avoided[to.node.ID] || slices.ContainsFunc(b.Shards(), isUnsettled) {

@@ -173,6 +173,8 @@ func (l *Leader) rebalance(now Time, b *fsm.Bot, sh fsm.Shard, where fsm.Placeme
 		return // Discord would probably refuse this move too
 	case !from.target:
 		minUptime = 0 // the owner is draining or shutting down
+	case to.hasSlowDisk:
+		return
 	case sh.SID == "", b.Next != 0:
 		return // no move without a session, or while the bot is getting more shards
 	case to.ref == l.following.settledOn:

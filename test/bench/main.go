@@ -29,7 +29,7 @@ func main() { os.Exit(run()) }
 
 // goalParts make the tables of goals, and otherParts are the rest of what can be measured.
 var (
-	goalParts = "ordinary,handlers,slow,silence,kill,restart,worker-stops,worker-cpu,worker-failover," +
+	goalParts = "ordinary,handlers,slow,slow-disk,silence,kill,restart,worker-stops,worker-cpu,worker-failover," +
 		"one-key,own-keys," + testParts()
 	otherParts = "rates,scale,renewal,cycles,firehose,kv,timers,memory,sizes,arrival,cache,snapshot,proxy"
 )
@@ -111,6 +111,7 @@ func (o options) parts(ctx context.Context, r *results) []part {
 	all := []part{
 		{"ordinary", func() error { return g.ordinary(ctx, o.span) }},
 		{"slow", func() error { return g.slow(ctx, o.span) }},
+		{"slow-disk", func() error { return g.slowDisk(ctx) }},
 		{"handlers", func() error { return g.handlers(ctx, o.span) }},
 		{"silence", func() error { return g.silence(ctx) }},
 		{"kill", func() error { return g.kill(ctx) }},

@@ -124,6 +124,13 @@ func shardGuards() []guard {
 			test: "TestFreshOnlyWhenCaughtUp",
 		},
 		{
+			name: "freshness/caught-up-anew", protects: "After a silence, in which its shards may have moved, a node has to catch up with a new answer.",
+			file: "shard/fresh.go",
+			cut:  "if m.now() >= m.catchUpGoal.until {",
+			with: "if m.catchUpGoal.until == 0 {",
+			test: "TestNodeThatStaysBehindBecomesFresh",
+		},
+		{
 			name: "freshness/verified", protects: "Who answers that it leads has shown it to a majority since it was asked.",
 			file: "shard/leaderloop.go",
 			cut:  "if err := l.m.o.Cluster.Verify(ctx, term); err != nil {",

@@ -11,6 +11,20 @@ func uptimeGuards() []guard {
 			test: "TestOnlyVoterStaysFresh",
 		},
 		{
+			name: "uptime/needed-disk", protects: "A node that the cluster can't do without waits for a disk that hangs.",
+			file: "consensus/guard.go",
+			cut:  "if w.left > 1 || !w.isExcused() {",
+			with: "if w.left > 0 {",
+			test: "TestNeededNodeOutwaitsItsDisk",
+		},
+		{
+			name: "uptime/slow-disk", protects: "A leader with a slow disk hands over.",
+			file: "consensus/slowline.go",
+			cut:  "case disk.IsSlow && r.othersAreMajority(r.appendsQuickly):",
+			with: "case disk.IsSlow && false:",
+			test: "TestLeaderWithASlowDiskHandsOver",
+		},
+		{
 			name: "uptime/irreplaceable", protects: "A silent node keeps a worker that no other node can run.",
 			file: "shard/protocol/leader_maintenance.go",
 			cut:  "!isReplaceable && cp.State == fsm.CopyActive",

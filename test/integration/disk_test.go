@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"net/http"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -99,6 +100,51 @@ func TestDiskIsFull(t *testing.T) {
 	c.WaitReady()
 	c.Intact()
 	t.Logf("FIGURE full disk of the leader: the shard hit was silent for %v", r.Worst.Round(time.Millisecond))
+}
+
+// TestDiskHasNoInodes is TestDiskIsFull for a disk that has room, but can't have another file.
+func TestDiskHasNoInodes(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("long form: package status tests the problem")
+	}
+	c, d := diskCluster(t, 4*logFile)
+	c.Load(3*time.Second, func() {
+		c.Must(d.UseUpInodes())
+		p := c.Problem("joe", "disk_low")
+		c.Wants("the problem", 0, 0, p.Message, "node joe", "inodes left")
+		_ = c.CLI("mike", "leader", "transfer", "--to", "mike") // joe can't write its vote, and may not answer
+		c.Wants("an election", c.WaitExit("joe"), 1, c.Nodes["joe"].Proc.Log(), "no inodes left")
+	})
+	code, log := c.Exits(c.Nodes["joe"])
+	c.Wants("a start without inodes", code, 1, log, "no inodes left")
+	if strings.Contains(log, "data_damaged") {
+		t.Errorf("the log says data_damaged: %s", log)
+	}
+	c.Must(d.Free())
+	c.Restart("joe")
+	c.WaitReady()
+	c.Intact()
+}
+
+// TestDiskIsSlow delays the real syncs of the leader. Package scenario has the other cases, and judges the times.
+func TestDiskIsSlow(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("strace"); err != nil || testing.Short() {
+		t.Skip("long form, which needs strace")
+	}
+	c := newCluster(t, testcluster.Options(3))
+	c.Three()
+	slow := c.Leader()
+	c.While(func() {
+		defer c.SlowDisk(slow, 500*time.Millisecond)()
+		wait.For(t, "the leadership and the shards have left "+slow, func() error {
+			st := c.Status()
+			return wait.That(st.Leader.ID != slow && testcluster.Placement(st)[slow] == 0, "%+v", st)
+		})
+		c.Wants("the problem", 0, 0, c.Problem(slow, "disk_slow").Message, "node "+slow)
+	})
+	c.Intact()
 }
 
 // TestDiskErrs has the disk of the leader, owner of a shard, return errors and

@@ -17,7 +17,7 @@ func TestWhenADiskCountsAsFull(t *testing.T) {
 		"a little more":  {disk.Space{Free: 63 * mib, Total: large}, false, true},
 		"enough room":    {disk.Space{Free: 64 * mib, Total: large}, false, false},
 		"a small disk":   {disk.Space{Free: 10 * mib, Total: 20 * mib}, false, false},
-		"no inodes":      {disk.Space{Free: large, Total: large, LacksInodes: true}, true, true},
+		"no inodes":      {disk.Space{Free: large, Total: large, Inodes: large}, true, true},
 		"read-only":      {disk.Space{Total: large, IsReadOnly: true}, false, false},
 		"size not known": {disk.Space{}, false, false},
 	} {

@@ -33,6 +33,8 @@ var Kinds = map[string]Kind{
 	"config_differs":          Advisory,
 	"dead_letters":            Fault,
 	"disk_low":                Fault,
+	"disk_slow":               Fault,
+	"disk_was_slow":           Note,
 	"events_missing":          Fault,
 	"few_voters":              Advisory,
 	"files_near_limit":        Fault,

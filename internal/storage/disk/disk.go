@@ -4,16 +4,30 @@ package disk
 
 import (
 	"errors"
+	"fmt"
 	"os"
+	"syscall"
 )
 
 // Space is a disk's space in bytes: what this process may still write, and the total.
 type Space struct {
 	Free  uint64 `json:"free"`
 	Total uint64 `json:"total"`
-	// LacksInodes means that no file can be created, whatever room is left.
-	LacksInodes bool `json:"-"`
-	IsReadOnly  bool `json:"-"`
+	// Inodes is how many files the disk can have, and FreeInodes how many more. Both are 0 if there is no limit.
+	Inodes     uint64 `json:"inodes,omitempty"`
+	FreeInodes uint64 `json:"free_inodes,omitempty"`
+	IsReadOnly bool   `json:"-"`
+}
+
+// LacksInodes reports whether no file can be created, whatever room is left.
+func (s Space) LacksInodes() bool { return s.Inodes > 0 && s.FreeInodes == 0 }
+
+// fewInodes is the number of free inodes below which an operator should act. For a small disk it is a tenth of all.
+const fewInodes = 10_000
+
+// IsLowOnInodes reports whether the disk is about to lack inodes, or does.
+func (s Space) IsLowOnInodes() bool {
+	return s.LacksInodes() || s.FreeInodes < min(fewInodes, s.Inodes/10)
 }
 
 // A disk counts as full while some room is left, so that there is time to act before a write is cut off. That room is
@@ -27,7 +41,16 @@ const (
 // and isn't meant to be written.
 func (s Space) IsFull() bool {
 	lacksRoom := s.Free < min(fullBelow, s.Total/fullBelowShare)
-	return !s.IsReadOnly && (lacksRoom || s.LacksInodes)
+	return !s.IsReadOnly && (lacksRoom || s.LacksInodes())
+}
+
+// NameInodes adds the cause to the error of a write in dir, if that disk has no inodes left. The system then only says
+// that there is no space, while the disk may well have plenty.
+func NameInodes(dir string, err error) error {
+	if s, _ := SpaceOf(dir); !errors.Is(err, syscall.ENOSPC) || !s.LacksInodes() {
+		return err
+	}
+	return fmt.Errorf("%w; the disk has no inodes left (see `df -i`): delete files on it, but none in %s", err, dir)
 }
 
 // Scratch is a file that is gone once it is closed.

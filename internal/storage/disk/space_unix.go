@@ -17,9 +17,10 @@ func SpaceOf(dir string) (Space, bool) {
 	//nolint:gosec,unconvert // the types differ by system
 	block := uint64(fs.Bsize)
 	return Space{
-		Free:        uint64(fs.Bavail) * block, //nolint:gosec,unconvert // the same
-		Total:       fs.Blocks * block,
-		LacksInodes: fs.Files > 0 && fs.Ffree == 0, // btrfs has no limit, and reports 0 for both
-		IsReadOnly:  errors.Is(unix.Access(dir, unix.W_OK), unix.EROFS),
+		Free:       uint64(fs.Bavail) * block, //nolint:gosec,unconvert // the same
+		Total:      fs.Blocks * block,
+		Inodes:     fs.Files,
+		FreeInodes: uint64(fs.Ffree), //nolint:gosec,unconvert // the same
+		IsReadOnly: errors.Is(unix.Access(dir, unix.W_OK), unix.EROFS),
 	}, true
 }

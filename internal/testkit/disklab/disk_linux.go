@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -29,7 +30,7 @@ type Disk struct {
 	Dir string
 
 	image   string
-	ballast string         // the file that fills it
+	ballast string         // the file or the folder that fills it
 	janitor *exec.Cmd      // unmounts the file system if this process dies
 	leash   io.WriteCloser // ends the janitor
 }
@@ -168,8 +169,24 @@ func (d *Disk) Fill() error {
 	return nil
 }
 
-// Free ends Fill.
-func (d *Disk) Free() error { return os.Remove(d.ballast) }
+// UseUpInodes creates empty files until there is no inode for another.
+func (d *Disk) UseUpInodes() error {
+	if err := os.Mkdir(d.ballast, 0o700); err != nil {
+		return err
+	}
+	for n := 0; ; n++ {
+		err := unix.Mknod(filepath.Join(d.ballast, strconv.Itoa(n)), unix.S_IFREG|0o600, 0)
+		if errors.Is(err, unix.ENOSPC) {
+			return nil
+		}
+		if err != nil && !errors.Is(err, unix.EINTR) {
+			return fmt.Errorf("disklab: use up the inodes: %w", err)
+		}
+	}
+}
+
+// Free ends Fill or UseUpInodes.
+func (d *Disk) Free() error { return os.RemoveAll(d.ballast) }
 
 // Close unmounts the file system and removes its image. Open files stay readable.
 func (d *Disk) Close() error {

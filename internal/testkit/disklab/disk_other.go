@@ -26,6 +26,9 @@ func (*Disk) Replug() error { return ErrUnavailable }
 // Fill returns ErrUnavailable.
 func (*Disk) Fill() error { return ErrUnavailable }
 
+// UseUpInodes returns ErrUnavailable.
+func (*Disk) UseUpInodes() error { return ErrUnavailable }
+
 // Free returns ErrUnavailable.
 func (*Disk) Free() error { return ErrUnavailable }
 

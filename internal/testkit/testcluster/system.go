@@ -20,9 +20,11 @@ import (
 	"strconv"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/botnode/botnode/internal/network/freeport"
 	"github.com/botnode/botnode/internal/network/memnet"
+	"github.com/botnode/botnode/internal/testkit/disklab"
 	"github.com/botnode/botnode/internal/testkit/netlab"
 	"github.com/botnode/botnode/internal/testkit/testbot"
 	"github.com/botnode/botnode/internal/testkit/testproc"
@@ -46,6 +48,8 @@ type System interface {
 	Link(from, to int) memnet.Link
 	// DropStreams drops for good all packets of the connections that are open between two groups of machines.
 	DropStreams(a, b []int)
+	// DelaySyncs makes each sync of a machine's process take longer. Real needs strace for that.
+	DelaySyncs(machine int, p Process, delay time.Duration) (end func(), err error)
 }
 
 // Process is one start of a program. Its methods are those of testproc.Proc.
@@ -168,6 +172,11 @@ func (r Real) Break(f memnet.Fault) (heal func()) { return r.Net.Break(f) }
 
 // DropStreams implements System.
 func (r Real) DropStreams(a, b []int) { r.Net.DropStreams(a, b) }
+
+// DelaySyncs implements System.
+func (Real) DelaySyncs(_ int, p Process, delay time.Duration) (end func(), err error) {
+	return disklab.DelaySyncs(p.PID(), delay)
+}
 
 // Link implements System.
 func (r Real) Link(from, to int) memnet.Link {

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -33,6 +34,8 @@ type Virtual struct {
 	*memnet.Net
 	// Worker runs in place of the command of each node that has one. It has to be set before they start.
 	Worker testworker.Script
+
+	syncDelays [maxMachines]atomic.Int64
 
 	mu      sync.Mutex // guards what follows
 	ports   int
@@ -73,6 +76,7 @@ func (v *Virtual) Start(machine int, bot testbot.Bot, o testproc.Options) (Proce
 	p := newVirtualProcess(v.HostOn(machine), log)
 	p.dir = o.Dir
 	p.worker = v.Worker
+	p.syncDelay = &v.syncDelays[machine]
 	v.mu.Lock()
 	earlier := slices.Clone(v.started)
 	p.machine = machine
@@ -123,6 +127,12 @@ func (v *Virtual) Addr(int, bool) (string, error) {
 	defer v.mu.Unlock()
 	v.ports++
 	return fmt.Sprint("127.0.0.1:", 7000+v.ports), nil
+}
+
+// DelaySyncs implements System. The delay also applies to the machine's later processes.
+func (v *Virtual) DelaySyncs(machine int, _ Process, delay time.Duration) (end func(), err error) {
+	v.syncDelays[machine].Store(int64(delay))
+	return func() { v.syncDelays[machine].Store(0) }, nil
 }
 
 // Listen implements System.

@@ -11,6 +11,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 
 	"github.com/botnode/botnode"
@@ -32,7 +33,8 @@ type virtualProcess struct {
 	http.RoundTripper
 	machine, pid int
 	host         *memnet.Host
-	dir          string // its working directory, which only a worker uses
+	syncDelay    *atomic.Int64 // nil for a command that only talks to a node
+	dir          string        // its working directory, which only a worker uses
 	worker       testworker.Script
 	log          *os.File
 	signals      chan os.Signal
@@ -106,6 +108,9 @@ func (p *virtualProcess) NewProcess(o process.Options) (_ *process.Process, err 
 	p.mu.Unlock()
 	o.Node.Network = p.host
 	o.Node.SegmentBytes = 2 << 20 // allocating the usual 64 MiB would take a third of a short test
+	if p.syncDelay != nil {
+		o.Node.WrapStore = virtualDisk{p.syncDelay, p.life}.wrap
+	}
 	if o.Worker != nil {
 		o.Worker.Dir = p.dir
 		o.Worker.System = testworker.NewSystem(p.life, p.host, p.worker)

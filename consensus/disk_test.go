@@ -1,0 +1,183 @@
+package consensus
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/network/memnet"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
+)
+
+// delayedLog is a log store whose appends take as long as delay says.
+type delayedLog struct {
+	raft.LogStore
+	delay func() time.Duration
+}
+
+func (l delayedLog) StoreLogs(logs []*raft.Log) error {
+	time.Sleep(l.delay()) // on the virtual clock
+	return l.LogStore.StoreLogs(logs)
+}
+
+// slowDisks is a cluster whose disks can be slowed down.
+type slowDisks struct {
+	*cluster
+	delays sync.Map // by id
+}
+
+func withSlowDisks(t *testing.T, voters int, tune func(*Options)) *slowDisks {
+	c := new(slowDisks)
+	c.cluster = newCluster(t, voters, func(o *Options) {
+		id := o.ID
+		delay := func() time.Duration {
+			stored, _ := c.delays.Load(id)
+			d, _ := stored.(time.Duration)
+			return d
+		}
+		o.wrapLog = func(inner raft.LogStore) raft.LogStore { return delayedLog{inner, delay} }
+		if tune != nil {
+			tune(o)
+		}
+	})
+	return c
+}
+
+// proposeFor offers a node ten entries a second, whether or not it leads.
+func proposeFor(n *testNode, d time.Duration) {
+	ctx, cancel := context.WithTimeout(context.Background(), d)
+	defer cancel()
+	pause.Every(ctx, time.Second/10, func(now time.Time) {
+		n.Propose(fmt.Append(nil, now.UnixMilli(), " x"))
+	})
+}
+
+func TestLeaderWithASlowDiskHandsOver(t *testing.T) {
+	for _, voters := range []int{3, 5} {
+		simtest.Sub(t, fmt.Sprint(voters), func(t *testing.T) {
+			c := withSlowDisks(t, voters, nil)
+			slow := c.Leader()
+			term := slow.Term()
+			c.delays.Store(slow.id, 500*time.Millisecond)
+			proposeFor(slow, 4500*time.Millisecond)
+			next := c.Leader()
+			if next == slow || next.Term() != term+1 {
+				t.Fatalf("%s leads after %d elections", next.id, next.Term()-term)
+			}
+			proposeFor(next, 3*time.Second)
+			if !next.IsSlow(slow.id) {
+				t.Error("the new leader would give the leadership back")
+			}
+			// A slow node that wins an election doesn't wait for proposals to find out again.
+			must(t, next.TransferLeadership(t.Context(), slow.id))
+			time.Sleep(3 * time.Second)
+			if l := c.Leader(); l == slow || l.Term() != term+3 {
+				t.Errorf("%s leads after %d elections", l.id, l.Term()-term)
+			}
+		})
+	}
+}
+
+func TestLeaderWithASlowDiskStaysIfAnotherIsSlowToo(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		c := withSlowDisks(t, 3, nil)
+		l := c.Leader()
+		term := l.Term()
+		c.delays.Store(l.id, 500*time.Millisecond)
+		c.delays.Store(c.Follower().id, 300*time.Millisecond)
+		proposeFor(l, 15*time.Second)
+		if !l.Disk().IsSlow || c.Leader().Term() != term {
+			t.Errorf("%d elections, with %+v", c.Leader().Term()-term, l.Disk())
+		}
+	})
+}
+
+func TestDiskThatIsBusyWithASnapshotIsNotSlow(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		c := withSlowDisks(t, 3, slowSnapshots)
+		l := c.Leader()
+		c.commit("a 1")
+		c.delays.Store(l.id, 500*time.Millisecond)
+		var users sync.WaitGroup
+		users.Go(func() { proposeFor(l, 9*time.Second) })
+		for range 3 {
+			must(t, l.Snapshot(t.Context()))
+		}
+		c.delays.Clear()
+		users.Wait()
+		if c.Leader() != l {
+			t.Error("the leadership has moved")
+		}
+	})
+}
+
+func TestLargeAppendGetsMoreTime(t *testing.T) {
+	t.Parallel()
+	large := []*raft.Log{{Data: make([]byte, slowestDisk/10)}}
+	if got := slowAppend(large, time.Second); got != 1100*time.Millisecond {
+		t.Errorf("it is slow above %v", got)
+	}
+}
+
+// TestVerifyDoesNotWaitForTheDisk: the first proposal waits for the disk, and the second holds raft's main loop up.
+func TestVerifyDoesNotWaitForTheDisk(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		c := newCluster(t, 3, nil)
+		l := c.Leader()
+		defer l.disk.hangs()()
+		proposeFor(l, time.Second/2)
+		begun := time.Now()
+		must(t, l.Verify(t.Context()))
+		if took := time.Since(begun); took > Fast().Heartbeat/4 {
+			t.Errorf("verified after %v", took)
+		}
+		c.Break([]*testNode{l}, nil, memnet.Link{Cut: true})
+		if err := l.Verify(t.Context()); err == nil {
+			t.Error("a leader without a quorum was verified")
+		}
+	})
+}
+
+// TestNeededNodeOutwaitsItsDisk: a call of Fatal would fail the test.
+func TestNeededNodeOutwaitsItsDisk(t *testing.T) {
+	for name, tt := range map[string]struct {
+		voters int
+		victim func(*cluster) *testNode
+	}{
+		"the only voter":      {1, (*cluster).Leader},
+		"the leader of two":   {2, (*cluster).Leader},
+		"the follower of two": {2, (*cluster).Follower},
+	} {
+		simtest.Sub(t, name, func(t *testing.T) {
+			c := newCluster(t, tt.voters, nil)
+			l := c.Leader()
+			time.AfterFunc((fatalStalls+1)*l.Raft.opts.StallTimeout, tt.victim(c).disk.hangs())
+			if _, _, err := l.Propose([]byte("a 1")).Result(); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+}
+
+func TestHungLeaderEndsOnceAnotherCanLead(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		fatal := make(chan error, 3)
+		c := newCluster(t, 3, func(o *Options) { o.Fatal = func(err error) { fatal <- err } })
+		l, away := c.Leader(), c.Follower()
+		c.Kill(away, true)
+		defer l.disk.hangs()()
+		l.Propose([]byte("a 1"))
+		time.Sleep(2 * l.Raft.opts.StoreTimeout)
+		if len(fatal) > 0 {
+			t.Fatalf("it has ended although it is needed: %v", <-fatal)
+		}
+		c.Start(away.id)
+		wait.Until(t, "it ends", func() bool { return len(fatal) > 0 })
+	})
+}
