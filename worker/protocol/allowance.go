@@ -16,10 +16,9 @@ import (
 // Discord, and else by an fsm.Allow. A backlog is allowed a few events at a time.
 
 const (
-	// quickUse is the time within which a copy must have used up its allowance to get twice as many events next time.
-	quickUse = 50 * time.Millisecond
-	// longestUnused is how long allowed events may wait before the allowance is lowered.
-	longestUnused = 100 * time.Millisecond
+	// shortestQuickUse and longestQuickUse bound allowance.quickUse.
+	shortestQuickUse = 50 * time.Millisecond
+	longestQuickUse  = time.Second
 	// longestUnconfirmed is how long the next events of a backlog wait for the program to begin the previous ones.
 	longestUnconfirmed = 250 * time.Millisecond
 )
@@ -29,8 +28,10 @@ type allowance struct {
 	// proposed is the last fsm.Allow's, and call is that proposal until it has committed.
 	proposed fsm.Allowance
 	call     *Call
-	// committedAt is when the last fsm.Allow was seen to have committed.
-	committedAt Time
+	// proposedAt is when the last fsm.Allow was proposed, and committedAt when the last one was seen to have committed.
+	proposedAt, committedAt Time
+	// commitTook is how long that has taken.
+	commitTook time.Duration
 	// lastBegun is the highest position of an event that has begun under the allowance.
 	lastBegun uint64
 	// window is how many positions the last fsm.Allow for a backlog has covered.
@@ -48,9 +49,16 @@ func (a *allowance) covers(recorded fsm.Allowance, pos uint64) bool {
 	return pos <= recorded.UpTo && !mayBeLowered
 }
 
+// quickUse returns the time within which a copy must have used up its allowance to get twice as many events next time.
+// No event begins while the next allowance commits. So on a slow line an allowance has to last longer than its commit,
+// or the copy would wait most of the time, and fall ever further behind.
+func (a *allowance) quickUse() time.Duration {
+	return min(max(2*a.commitTook-shortestQuickUse, shortestQuickUse), longestQuickUse)
+}
+
 // nextWindow returns how many positions of a backlog to ask for. It follows the speed at which the copy begins events.
 func (a *allowance) nextWindow(now Time) uint64 {
-	if now-a.committedAt < quickUse {
+	if now-a.committedAt < a.quickUse() {
 		a.window *= 2
 	} else {
 		a.window /= 2
@@ -104,6 +112,7 @@ func (d *delivery) needsAllowance(state *fsm.State) bool {
 func (d *delivery) proposeAllowance(upTo uint64) {
 	a := &d.allowance
 	a.proposed = fsm.Allowance{Seq: a.proposed.Seq + 1, UpTo: upTo, IsLast: !d.isServing()}
+	a.proposedAt = d.now()
 	a.call = d.host.propose(&fsm.Allow{ConsumerRef: d.Ref, ID: d.ID, Allowance: a.proposed})
 }
 
@@ -127,6 +136,7 @@ func (d *delivery) followAllow(v *view) {
 	}
 	a.call = nil
 	a.committedAt = d.now()
+	a.commitTook = a.committedAt - a.proposedAt
 	a.unusedSince = 0
 }
 
@@ -146,7 +156,7 @@ func (d *delivery) lowerUnusedAllowance(v *view) {
 		return
 	}
 	a.unusedSince = cmp.Or(a.unusedSince, d.now())
-	if d.host.due(a.unusedSince + longestUnused) {
+	if d.host.due(a.unusedSince + 2*a.quickUse()) {
 		d.proposeAllowance(a.lastBegun)
 	}
 }

@@ -93,7 +93,7 @@ func TestAllowanceIsLoweredWhileAReplayIsPaced(t *testing.T) {
 	for ago := 5 * time.Second; ago > 0; ago -= time.Second {
 		p.commit(discord.EventMessageCreate, p.now-ago)
 	}
-	p.pass(2 * longestUnused)
+	p.pass(4 * shortestQuickUse)
 	if len(p.began) != 2 || p.allowed() != 2 {
 		t.Errorf("%d events are allowed, and %d have begun", p.allowed(), len(p.began))
 	}

@@ -27,6 +27,10 @@ const (
 	answerWindow = deferral.AnswerWindow
 	// measureEvery is how often a host asks for its distance to Discord, while it may have to defer.
 	measureEvery = time.Second
+	// A commit of up to usualCommit fits into the margin of deferral.Distance. longestSlowCommit bounds what is allowed
+	// for beyond that, since the measured time includes the difference between two nodes' clocks.
+	usualCommit       = 100 * time.Millisecond
+	longestSlowCommit = 700 * time.Millisecond
 	// resendAfter is how long a host waits for the outcome of a deferral before it sends the deferral again.
 	// withdrawAgainAfter is the same for a withdrawal.
 	resendAfter        = 250 * time.Millisecond
@@ -307,12 +311,21 @@ func (d deferrer) deferralIsDue(in *Interaction, age, limit, least time.Duration
 		d.list.measureAt = d.now() + measureEvery
 		d.host.emit(Measure{in.Bot})
 	}
-	after := max(d.list.distance.Wait(limit, in.ID, time.UnixMilli(in.readAt)), least)
+	distance := d.list.distance
+	distance.RoundTrip += in.slowCommit()
+	after := max(distance.Wait(limit, in.ID, time.UnixMilli(in.readAt)), least)
 	if !d.host.due(d.now() + after - age) {
 		return false
 	}
 	_, hasGoHandler := d.bot.Entry(in.shard, in.Pos)
 	return !hasGoHandler // handlers in Go defer by themselves
+}
+
+// slowCommit returns how much earlier an interaction has to be deferred because commits are slow, as on a slow line.
+// A deferral is committed before it is sent. That takes up to three times as long as the interaction's own commit,
+// since it may go through the leader, and wait for an earlier entry.
+func (in *Interaction) slowCommit() time.Duration {
+	return min(3*max(in.commitTook-usualCommit, 0), longestSlowCommit)
 }
 
 // deferAfter says whether an interaction needs a deferral, and when. limit is the age at which it is deferred if
