@@ -138,10 +138,11 @@ var built = sync.OnceValues(func() (string, error) {
 // try does one run of a schedule, or prints it if that is all that is wanted.
 func try(t *testing.T, o options, faults []fault) *result {
 	t.Helper()
+	o.sicknesses = sickPlan(o)
 	if *listFlag {
 		t.Logf("%d nodes, worker: %v, parts: %v, spread: %v, reruns: %v, full replay: %v, HTTP/2: %v",
 			o.nodes, o.worker, o.parts, o.spread, o.reruns, o.replaysAll, o.http2)
-		for _, f := range faults {
+		for _, f := range slices.Concat(o.sicknesses, faults) {
 			t.Log(f)
 		}
 		return &result{}
@@ -211,6 +212,9 @@ func schedule(t *testing.T, o options) []fault {
 		return pairs(o.seed, o.length, longestGap, *againFlag)
 	}
 	if len(chosen(o)) == 0 {
+		if len(sickPlan(o)) > 0 {
+			return nil
+		}
 		withWorker := o
 		withWorker.worker = true
 		withWorker.parts = false
@@ -234,7 +238,7 @@ func TestSearch(t *testing.T) {
 			return
 		}
 		const actions = "restore interrupt forget leave remove wipe demote deploy idle drop parts " +
-			"stop exec-stop env route call supersede overtake own-change gather"
+			"stop exec-stop env route call supersede overtake own-change gather sick"
 		for action := range strings.FieldsSeq(actions) {
 			if sum.actions[action] == 0 {
 				t.Errorf("none of the fixed seeds has the action %q: choose others with -chaos.list", action)

@@ -114,7 +114,7 @@ func (c *community) mayHaveBeenAway(waiting span) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	hasStarted := func(s *workerStart) bool { return waiting.meets(span{s.launched, c.whenDelivered(s.at)}) }
-	return slices.ContainsFunc(w.starts, hasStarted) || w.r.mayLoseNode(waiting)
+	return slices.ContainsFunc(w.starts, hasStarted) || w.r.mayLoseNode(waiting) || w.r.wasSick(waiting)
 }
 
 // whenDelivered returns when the nodes got an event that was sent at a time. If Discord had an outage then, that is at

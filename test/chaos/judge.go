@@ -130,6 +130,7 @@ func (r *run) judge(ctx context.Context) {
 		r.commands.judgeExpired(ctx)
 	}
 	r.liveness()
+	r.judgeSickTimes()
 	r.judgePlaces(ctx)
 	r.sessions()
 	r.gaps(ctx)
@@ -345,7 +346,7 @@ func (r *run) renewals() (n int) {
 const longSilence = 5 * time.Second
 
 // silent has the groups of faults after which another node takes shards over, so that these are silent for a while.
-var silent = []string{"kill", "stop", "term", "disk", "net", "clock", "op", "member"}
+var silent = []string{"kill", "stop", "term", "disk", "net", "clock", "op", "member", "sick"}
 
 // count fills in the rest of the result's figures.
 func (r *run) count() {

@@ -32,6 +32,8 @@ type kind struct {
 	ofEvenSeeds bool // it excuses the silences of most of its run, so half of the seeds go without it
 	idles       bool // nobody uses the cluster meanwhile
 	lasts       bool // it goes on beside the faults that follow it, at most until the run's end
+	// sick is set for the kinds in sicknesses.
+	sick *sickness
 	// then lists groups of kinds. One fault of each group follows this fault within moments. A random schedule would
 	// hardly ever put them so close together.
 	then []string

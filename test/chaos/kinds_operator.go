@@ -124,7 +124,7 @@ func (r *run) insistFor(limit time.Duration, otherwise string, ask func(context.
 // timeToHeal returns the time that is left until the cluster must be well. healLimit counts from the end of the faults,
 // since they may leave the cluster without a majority for longer than that.
 func (r *run) timeToHeal() time.Duration {
-	return max(time.Until(r.started.Add(r.o.length+r.o.idleTime)), 0) + healLimit
+	return max(time.Until(r.scheduleBegan.Add(r.o.length+r.o.idleTime)), 0) + healLimit
 }
 
 // rotated waits until no node reports an unfinished rotation of the keys.

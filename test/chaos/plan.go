@@ -119,10 +119,12 @@ func pick(rng *rand.Rand, kinds []*kind) *kind {
 
 // chosen returns the kinds that are possible in this run and whose names begin with one of the prefixes in o.kinds.
 // Commas separate the prefixes, and "" allows all kinds.
-func chosen(o options) []*kind {
+func chosen(o options) []*kind { return chosenOf(kinds, o) }
+
+func chosenOf(all []kind, o options) []*kind {
 	var out []*kind
-	for i := range kinds {
-		k := &kinds[i]
+	for i := range all {
+		k := &all[i]
 		wanted := o.kinds == "" || slices.ContainsFunc(strings.Split(o.kinds, ","), func(n string) bool {
 			return strings.HasPrefix(k.name, n)
 		})

@@ -69,6 +69,24 @@ func TestJudgeFindsWhatIsPlanted(t *testing.T) {
 			_, err = r.cluster.Sim.Dispatch(guild, "CHANNEL_UPDATE", channel)
 			r.cluster.Must(err)
 		}, []string{"isn't superseded, and it has never begun", "it has the channels"}, withWorker},
+		"late answers while a machine is sick": {func(r *run) {
+			plantSickness(r, answerLimit+2*second, func() func() {
+				return r.around(r.others(nil), []int{testcluster.Discord}, severed)
+			})
+		}, []string{
+			"commands were answered late", "messages were answered late", "messages to the worker were answered late",
+		}, withWorker},
+		"a restart and loops while a machine is sick": {func(r *run) {
+			plantSickness(r, second, func() func() {
+				r.cluster.OK(names[0], "restart", "--now")
+				for i := range mostTerms + 2 {
+					r.cluster.OK(names[0], "leader", "transfer", "--to", names[1+i%2])
+					r.cluster.OK(names[0], "shard", "move", "0", "--to", names[1+i%2])
+					time.Sleep(second)
+				}
+				return func() {}
+			})
+		}, []string{"the worker was restarted 1 times", "the leadership has changed", "shard 0 has moved"}, withWorker},
 	} {
 		simtest.Sub(t, name, func(t *testing.T) {
 			o := virtualOptions(t, 1, 0)
@@ -90,6 +108,12 @@ func TestJudgeFindsWhatIsPlanted(t *testing.T) {
 			}
 		})
 	}
+}
+
+// plantSickness does harm under the name of a sickness that is to cost nothing.
+func plantSickness(r *run, length time.Duration, harm func() (end func())) {
+	begin := func(*run, fault) (string, func(), error) { return "planted", harm(), nil }
+	r.sicken(r.cluster.T.Context(), fault{kind: &kind{name: "sick", sick: &sickness{}, begin: begin}, length: length})
 }
 
 func withWorker(o *options) { o.worker = true }

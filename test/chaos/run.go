@@ -47,6 +47,7 @@ type options struct {
 	follows       bool          // shards and leadership follow the worker, which has a home node unless it has parts
 	http2         bool          // Discord speaks HTTP/2 over TLS, and compresses its answers
 	idleTime      time.Duration // of the schedule, which comes on top of length
+	sicknesses    []fault       // they come before the schedule, and on top of length
 	nonceOff      bool          // Discord forgets nonces: a planted fault that must be found
 }
 
@@ -88,6 +89,8 @@ type run struct {
 	clocks   hold // held while a clock is wrong
 	members  hold // held while the voters change, may have to, or must not
 	backups  hold // held from a backup to its restore
+	// scheduleBegan is when the sicknesses were over.
+	scheduleBegan time.Time
 	// communities is empty without a worker.
 	communities []*community
 	// generation counts the restores that have happened, including a restore whose outcome isn't known yet.
@@ -107,6 +110,7 @@ type run struct {
 	skipped    int
 	noMajority []span
 	idleTimes  []span
+	sickTimes  []sickTime
 	ended      time.Time // when the users stopped writing
 }
 
@@ -275,12 +279,18 @@ func (r *run) failures() []string {
 // execute carries out a schedule of faults, and judges the outcome.
 func (r *run) execute(ctx context.Context, faults []fault) {
 	r.during(ctx, func(ctx context.Context) {
+		for _, f := range r.o.sicknesses {
+			r.sicken(ctx, f)
+		}
+		r.scheduleBegan = time.Now()
 		var happening sync.WaitGroup
 		for _, f := range faults {
-			sleep(ctx.Done(), time.Until(r.started.Add(f.at)))
+			sleep(ctx.Done(), time.Until(r.scheduleBegan.Add(f.at)))
 			happening.Go(func() { r.happen(ctx, f) })
 		}
-		sleep(ctx.Done(), time.Until(r.started.Add(r.o.length+r.o.idleTime)))
+		if len(faults) > 0 || len(r.o.sicknesses) == 0 {
+			sleep(ctx.Done(), time.Until(r.scheduleBegan.Add(r.o.length+r.o.idleTime)))
+		}
 		close(r.done)
 		happening.Wait()
 	})
@@ -290,6 +300,7 @@ func (r *run) execute(ctx context.Context, faults []fault) {
 // trouble has to close r.done, which stops the users and the clients.
 func (r *run) during(ctx context.Context, trouble func(context.Context)) {
 	r.started = time.Now()
+	r.scheduleBegan = r.started
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var wg, load sync.WaitGroup

@@ -225,5 +225,5 @@ func (k *kind) losesNode() bool {
 			return true
 		}
 	}
-	return false
+	return k.sick != nil && k.sick.movesWorker
 }
