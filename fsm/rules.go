@@ -179,6 +179,9 @@ const RulesUnanswered = 11
 // RulesOutdated are the first rules under which a node can be marked as outdated.
 const RulesOutdated = 12
 
+// RulesWorkerWait are the first rules under which a silent node keeps its worker for longer than its shards.
+const RulesWorkerWait = 12
+
 // rulesSettings are the first rules under which a bot's settings override the nodes' flags for workers and alerts.
 const rulesSettings = 10
 

@@ -50,6 +50,9 @@ func (n *Node) Serving() error {
 // LeadsAlone reports whether this node is its cluster's only voter, which no other node can replace.
 func (n *Node) LeadsAlone() bool { return clusterView{n}.LeadsAlone() }
 
+// IsLinked reports whether this node has a link to a process of another node.
+func (n *Node) IsLinked(peer fsm.NodeRef) bool { return n.peers.Linked(peer) }
+
 // Fresh implements proxy.Backend.
 func (n *Node) Fresh() bool { return n.Member() && n.manager.Fresh() }
 

@@ -13,6 +13,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/diagnostics/botlog"
 	"github.com/botnode/botnode/internal/diagnostics/story"
@@ -33,8 +34,9 @@ type Options struct {
 	Local net.Listener
 	// LocalSecret is the key of the supervisor that runs that worker.
 	LocalSecret string
-	// LeadsAlone, CommitFiles and CallNode are passed on in controller.Options.
+	// LeadsAlone, IsLinked, CommitFiles and CallNode are passed on in controller.Options.
 	LeadsAlone  func() bool
+	IsLinked    func(fsm.NodeRef) bool
 	CommitFiles func(context.Context) error
 	CallNode    func(ctx context.Context, node string, request []byte) error
 	Backend     Backend
@@ -132,7 +134,7 @@ func New(o Options) (*Server, error) {
 	s.host = controller.New(controller.Options{
 		Backend: o.Backend, Keys: s.keys, Contact: s.contact, Secret: o.LocalSecret, Warmup: o.times.warmup,
 		CommitFiles: o.CommitFiles, Stories: o.Stories, Errors: o.Errors, Hide: o.Hide, Output: o.Output, Logger: s.log,
-		CallNode: o.CallNode, LeadsAlone: o.LeadsAlone, AwaitClient: s.awaitClient,
+		CallNode: o.CallNode, LeadsAlone: o.LeadsAlone, IsLinked: o.IsLinked, AwaitClient: s.awaitClient,
 	})
 	s.api = api.New(api.Options{
 		Keys: s.keys, Backend: o.Backend, Workers: s.host, GatewayURL: s.gatewayURL, Metrics: o.Metrics, Logger: s.log,

@@ -233,7 +233,7 @@ func (l *leaderLoop) handleFresh(ctx context.Context, msg message) error {
 	// Only the request of a node that isn't fresh needs this check. The answer to a fresh node mustn't wait for the
 	// state's lock.
 	if msg.Quiet {
-		l.m.o.Machine.View(func(_ uint64, s *fsm.State) { stuck = protocol.OwnsAShard(s, node) })
+		l.m.o.Machine.View(func(_ uint64, s *fsm.State) { stuck = protocol.HasWork(s, node) })
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()

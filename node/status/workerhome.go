@@ -104,6 +104,8 @@ func returnHint(w *api.Worker, homes []string) string {
 			"it returns by itself"
 	case atHome < 0:
 		return "it returns by itself when that node is up, and can run it"
+	case w.WaitingMS >= protocol.BacklogAfter.Milliseconds():
+		return "it returns by itself when it has worked off its backlog; `botnode restart` moves it back now"
 	}
 	return "it returns by itself in up to " + age(w.Home.ReturnWaitMS) + ", at a quiet moment; " +
 		"`botnode restart` moves it back now"

@@ -118,7 +118,7 @@ type Leader struct {
 	returns       map[string]candidate // the node to which each bot's worker is about to return
 	following     following
 
-	quietSince  map[fsm.NodeRef]Time // since when each owner has asked without becoming fresh: see Refuses
+	quiet       map[fsm.NodeRef]quietTime // the nodes that have work, and ask without becoming fresh: see Refuses
 	unreachable map[fsm.NodeRef]bool
 
 	// shardCounts counts the shards that each node has or is to have, by bot.
@@ -154,7 +154,7 @@ func NewLeader(t Timing, established Time) *Leader {
 		GrowAtGuilds:  GrowAtGuilds,
 		Permits:       new(PermitHistory),
 
-		quietSince:  make(map[fsm.NodeRef]Time),
+		quiet:       make(map[fsm.NodeRef]quietTime),
 		unreachable: make(map[fsm.NodeRef]bool),
 	}
 }

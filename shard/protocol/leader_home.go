@@ -42,9 +42,34 @@ func (l *Leader) planReturn(now Time, s *fsm.State, b *fsm.Bot, live map[string]
 	}
 	home := l.watch(l.returns[b.Name], now, to, b.Home.Returns)
 	l.returns[b.Name] = home
-	if now >= home.since+returnWait(b, home.inARow) {
+	due := home.since + returnWait(b, home.inARow)
+	if l.hasBacklog(b) {
+		due += longestBacklogWait
+	}
+	if now >= due {
 		l.propose(now, s, "return "+b.Name, &fsm.ReturnWorker{Bot: b.Name, Returns: home.moves(l.Wall)})
 	}
+}
+
+const (
+	// BacklogAfter is how long an event must have waited for a worker to count as a backlog.
+	BacklogAfter = 2 * time.Second
+	// longestBacklogWait is how long a backlog delays a fail-back, since a busy bot may always have one.
+	longestBacklogWait = 10 * time.Minute
+)
+
+// hasBacklog reports whether events wait for a worker that serves. A restart would make them later still.
+func (l *Leader) hasBacklog(b *fsm.Bot) (has bool) {
+	b.WorkerConsumers(func(c *fsm.Consumer) {
+		if active, serves := c.Active(); !serves || active.IsManager {
+			return
+		}
+		for oldest := range b.RetainedFrom(c.Read + 1) {
+			has = has || l.Wall-oldest.At >= BacklogAfter.Milliseconds()
+			break
+		}
+	})
+	return has
 }
 
 func returnWait(b *fsm.Bot, inARow uint64) time.Duration {

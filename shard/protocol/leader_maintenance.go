@@ -48,6 +48,9 @@ func (l *Leader) planCopies(now Time, s *fsm.State, b *fsm.Bot, live map[string]
 			if !isReplaceable && cp.State == fsm.CopyActive {
 				continue
 			}
+			if isWorthAWait(b, &c, cp, live) && l.mayComeBack(now, s, b, cp.Node) {
+				continue
+			}
 			if fsm.IsOfWorker(name) && cp.State != fsm.CopyOffered && l.mayBeStarved(cp.Node, now) {
 				continue
 			}
@@ -68,6 +71,9 @@ func (l *Leader) planCopies(now Time, s *fsm.State, b *fsm.Bot, live map[string]
 func (l *Leader) planExecs(now Time, s *fsm.State, b *fsm.Bot, live map[string]liveNode) {
 	for _, e := range b.Execs() {
 		if isLive(live, e.Node) || now <= l.unheardAfter(e.Node) || s.MayMoveExec(b, e) {
+			continue
+		}
+		if l.mayComeBack(now, s, b, e.Node) {
 			continue
 		}
 		l.propose(now, s, fmt.Sprintf("exec %d", e.ID), &fsm.EndExec{

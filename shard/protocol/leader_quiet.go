@@ -5,31 +5,46 @@ import "github.com/botnode/botnode/fsm"
 // quietFor is how long an owner may keep asking for freshness without becoming fresh, as a multiple of Timing.Fresh.
 const quietFor = 3
 
-// Refuses reports whether a request for freshness is to go unanswered. stuck says that its sender owns a shard and
-// isn't fresh.
+// quietTime is the time for which a node has asked for freshness without becoming fresh.
+type quietTime struct {
+	since Time
+	// roundSince is when the leader last began to answer it.
+	roundSince Time
+}
+
+// Refuses reports whether a request for freshness is to go unanswered. stuck says that its sender has work, and isn't
+// fresh.
 //
-// On a bad connection an owner's requests may arrive while the answers come too late. Such an owner does nothing,
-// because it isn't fresh. Yet it keeps its shards, because the leader keeps hearing from it. So the leader stops
-// answering it, and then gives its shards away as those of a silent node. The leader answers again when the shards have
-// moved. It also does so when they have had enough time to move, since there may be no other node to take them.
+// On a bad connection a node's requests may arrive while the answers come too late. Such a node does nothing, because
+// it isn't fresh. Yet it keeps its shards and its worker, because the leader keeps hearing from it. So the leader stops
+// answering it, and then gives its work away as that of a silent node. The leader answers again when the work has
+// moved. It also does so when it has had enough time to move, since there may be no other node to take it.
 func (l *Leader) Refuses(now Time, ref fsm.NodeRef, stuck bool) bool {
 	if !stuck || ref == l.Self {
-		delete(l.quietSince, ref)
+		delete(l.quiet, ref)
 		return false
 	}
 	patience := quietFor * l.Timing.Fresh
-	since, known := l.quietSince[ref]
-	if !known || now-since > patience+2*l.Timing.Unheard() {
-		l.quietSince[ref] = now
-		return false
+	quiet, known := l.quiet[ref]
+	if !known {
+		quiet = quietTime{since: now, roundSince: now}
 	}
-	return now-since > patience
+	if now-quiet.roundSince > patience+2*l.Timing.Unheard() {
+		quiet.roundSince = now
+	}
+	l.quiet[ref] = quiet
+	return now-quiet.roundSince > patience
 }
 
-// OwnsAShard reports whether a process owns a shard of any bot.
-func OwnsAShard(s *fsm.State, ref fsm.NodeRef) bool {
+// HasWork reports whether a process owns a shard of any bot, or runs a worker.
+func HasWork(s *fsm.State, ref fsm.NodeRef) bool {
+	runsThere := func(cp *fsm.Copy) bool { return cp.Node == ref && cp.State > fsm.CopyOffered }
 	for _, name := range s.BotNames() {
-		for sh := range s.Bot(name).EachShard() {
+		b := s.Bot(name)
+		if b.AnyWorkerCopy(runsThere) {
+			return true
+		}
+		for sh := range b.EachShard() {
 			if sh.Owner == ref {
 				return true
 			}

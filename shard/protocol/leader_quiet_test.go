@@ -19,7 +19,7 @@ func TestOwnerThatNeverBecomesFresh(t *testing.T) {
 			for b.now < begun+8*time.Second {
 				b.pass(100*time.Millisecond, owner.ID)
 				var owns bool
-				b.m.View(func(_ uint64, s *fsm.State) { owns = OwnsAShard(s, owner) })
+				b.m.View(func(_ uint64, s *fsm.State) { owns = HasWork(s, owner) })
 				if b.l.Refuses(b.now, owner, owns) {
 					refused = append(refused, b.now-begun)
 				} else {

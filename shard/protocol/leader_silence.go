@@ -53,7 +53,7 @@ func (l *Leader) mayBeStarved(ref fsm.NodeRef, now Time) bool {
 	return hasStalledLately && now <= l.unheardAfter(ref)+starvedWait
 }
 
-// Unheard reports whether a process has gone unanswered for so long that its locks and its workers are free. It
+// Unheard reports whether a process has gone unanswered for so long that it has stopped acting. It
 // goes by the time of the last Plan, which allows for pauses of this leader.
 func (l *Leader) Unheard(ref fsm.NodeRef) bool { return l.plannedAt > l.unheardAfter(ref) }
 

@@ -41,6 +41,8 @@ type Host struct {
 	KeepsOutput bool
 	// Rand returns a random number.
 	Rand func() uint64
+	// IsLinked, unless it is nil, reports whether the node has a link to a process of another node.
+	IsLinked func(fsm.NodeRef) bool
 
 	at      Moment // of the current or last Step
 	next    Time   // when the next Step is due

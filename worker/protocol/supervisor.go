@@ -53,6 +53,8 @@ type Supervisor struct {
 	retryAt Time
 	// awaitsFilesUntil ends awaitsFirstFiles. It is 0 until that wait begins.
 	awaitsFilesUntil Time
+	// awaitsHomeUntil is the same for awaitsHome.
+	awaitsHomeUntil Time
 	// keepsOneCursor means that the program's processes don't fit the parts: see WorkerCopy.keepOneCursor.
 	keepsOneCursor bool
 
@@ -130,7 +132,8 @@ func (s *Supervisor) step(state *fsm.State) {
 		s.proposeSetUp()
 	case s.needsFileLimits(state):
 		s.call = s.host.propose(&fsm.ReportFileLimits{Bot: s.ref.Bot, Node: s.host.Self, FileLimits: s.fileLimits()})
-	case s.mayOffer(state) && !s.awaitsFirstFiles(state): // in this order, since no node can offer before the token
+	// In this order, since no node can offer before the token.
+	case s.mayOffer(state) && !s.awaitsFirstFiles(state) && !s.awaitsHome(state):
 		for _, o := range s.offerers {
 			o.makeOffer()
 		}

@@ -52,6 +52,12 @@ var Rows = []Row{
 			"doubles if it keeps failing",
 	},
 	{
+		Key: "worker_failover_after", Type: Duration(1250*time.Millisecond, time.Minute), Default: "4s", Rules: 12,
+		Effect: Immediately,
+		Description: "how long the worker's node may be silent before another node starts the worker; " +
+			"a node that has certainly ended isn't waited for, nor is any if a standby is ready",
+	},
+	{
 		Key: "follow_worker", Type: Switch(), Default: "true", Rules: 11, Effect: Immediately, Field: "follow_worker",
 		Description: "in a cluster with one bot, move the shards and the leadership to the node of its worker, " +
 			"unless the worker is spread",
