@@ -145,6 +145,7 @@ func (l *leadership) refresh() {
 	}
 	if changed {
 		l.r.elector.poke()
+		l.r.fitElectionTimeout(0)
 	}
 }
 

@@ -39,6 +39,8 @@ type Raft struct {
 	commits   *commitKeeper
 	// tenure is locked while this node restores a backup. Leadership transfers and member changes take the read lock.
 	tenure sync.RWMutex
+	// reloading is held while raft's settings are changed.
+	reloading sync.Mutex
 
 	// ctx ends when Close begins. wg counts this node's goroutines; rounds counts those that verify the leadership.
 	// Once shut is set, spawn starts no more goroutines; gate guards shut.
@@ -139,6 +141,7 @@ func (r *Raft) start() error {
 	}
 	addrs := &addresses{self: r.opts.ID, addr: r.opts.Addr, resolve: r.opts.Resolve, servers: r.Servers}
 	r.wire = newWire(r.opts, r.hlog, addrs, r.replicating, r.follows, r.liveCommit)
+	r.wire.voted = r.fitElectionTimeout
 	r.wire.durable = r.parallel.durable
 	r.fsm.committed = r.wire.push.poke
 	rf, err := r.newRaft(&joinerStable{stable, r})

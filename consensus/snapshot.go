@@ -206,10 +206,8 @@ func (r *Raft) lastSnapshot() int64 {
 	return 0
 }
 
-// setTrailing tells raft how many entries to keep behind a snapshot. ReloadConfig applies zero fields too, so it gets
-// the whole current configuration.
+// setTrailing tells raft how many entries to keep behind a snapshot.
 func (r *Raft) setTrailing() error {
-	conf := r.raft.ReloadableConfig()
-	conf.TrailingLogs = r.sizes.trailing(r.opts.TrailingBytes)
-	return r.raft.ReloadConfig(conf)
+	trailing := r.sizes.trailing(r.opts.TrailingBytes)
+	return r.reload(func(conf *raft.ReloadableConfig) { conf.TrailingLogs = trailing })
 }

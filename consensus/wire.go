@@ -44,6 +44,8 @@ type wire struct {
 	follows func(term uint64) bool
 	// wanted reports whether this node still leads in term and still replicates to id.
 	wanted func(term uint64, id raft.ServerID) bool
+	// voted takes the time that a voter has needed to answer a request for its vote.
+	voted func(took time.Duration)
 	// durable waits until this node's entries up to an index are on its disk.
 	durable func(index uint64) error
 
@@ -270,7 +272,12 @@ func (w *wire) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 func (w *wire) RequestVote(id raft.ServerID, target raft.ServerAddress,
 	req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
 ) error {
-	return w.request(func() error { return w.NetworkTransport.RequestVote(id, target, req, resp) })
+	sent := time.Now()
+	err := w.request(func() error { return w.NetworkTransport.RequestVote(id, target, req, resp) })
+	if err == nil {
+		w.voted(time.Since(sent))
+	}
+	return err
 }
 
 // RequestPreVote asks whether a vote would be given.

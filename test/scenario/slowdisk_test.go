@@ -12,6 +12,7 @@ import (
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/testbot"
 	"github.com/botnode/botnode/internal/testkit/testcluster"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 var slowSyncs = []time.Duration{250 * time.Millisecond, 500 * time.Millisecond}
@@ -244,6 +245,33 @@ func TestNodeThatIsNotNeededEndsIfItsDiskHangs(t *testing.T) {
 			c.Wants("a disk that hangs", c.WaitExit(id), 1, c.Nodes[id].Proc.Log(), "disk write timed out")
 			c.idleFor(10 * time.Second)
 			c.answersCommands(2)
+		})
+	}
+}
+
+// The election needs the vote of the node with the slow disk, which takes it four syncs. Two elections time out
+// before the candidate knows that.
+func TestLeaderIsReplacedWithTheVoteOfASlowDisk(t *testing.T) {
+	t.Parallel()
+	for _, delay := range slices.Concat(slowSyncs, []time.Duration{time.Second}) {
+		simtest.Sub(t, delay.String(), func(t *testing.T) {
+			c := clusterWithCommands(t)
+			leader := c.Leader()
+			slow := c.Other(leader)
+			c.SlowDisk(slow, delay)
+			c.runCommands(50)
+			c.Kill9(leader)
+			killed := time.Now()
+			c.WaitAll("another leader", func(st api.Status) error {
+				return wait.That(st.Leader != nil && st.Leader.ID != leader && !st.Stale, "%v", st.Problems)
+			})
+			t.Logf("FIGURE %s leads after %v; the disk of %s is slow", c.Leader(), time.Since(killed), slow)
+			c.AtMost("the election", time.Since(killed), 24*delay)
+			term := c.Status().Term
+			c.idleFor(time.Minute)
+			if now := c.Status().Term; now != term {
+				t.Errorf("%d further elections", now-term)
+			}
 		})
 	}
 }
