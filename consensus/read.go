@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"sync"
 	"time"
 
@@ -246,4 +247,22 @@ func (v *verifier) stillLeads(term uint64) error {
 		return ErrNotLeader
 	}
 	return nil
+}
+
+// Unapplied yields the entries of this node's log that its machine hasn't got yet. They may be uncommitted. It ends
+// after an error, such as that of an entry which was removed meanwhile.
+func (r *Raft) Unapplied() iter.Seq2[[]byte, error] {
+	return func(yield func([]byte, error) bool) {
+		for i := r.fsm.applied.load() + 1; i <= r.raft.LastIndex(); i++ {
+			var entry raft.Log
+			if err := r.logs.GetLog(i, &entry); err != nil {
+				yield(nil, fmt.Errorf("can't read entry %d of the log: %w", i, err))
+				return
+			}
+			isForMachine := entry.Type == raft.LogCommand && len(entry.Data) > 0
+			if isForMachine && !yield(entry.Data, nil) {
+				return
+			}
+		}
+	}
 }

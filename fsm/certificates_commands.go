@@ -284,3 +284,21 @@ func (c *Rotate) apply(s *State) Result {
 	t.changed()
 	return Result{}
 }
+
+// AuthoritiesIn returns the authorities that the commands of a log entry propose, whether or not those would apply.
+func AuthoritiesIn(entry []byte) (all []Authority) {
+	commands, _ := SplitBatch(entry) // what can't be read has none
+	for _, encoded := range commands {
+		_, command, err := Decode(encoded)
+		if err != nil {
+			continue
+		}
+		switch command := command.(type) {
+		case *InitCA:
+			all = append(all, command.Authority)
+		case *Rotate:
+			all = append(all, command.Authority)
+		}
+	}
+	return all
+}

@@ -147,6 +147,7 @@ func New(o Options) (_ *Node, err error) {
 	if err := n.keys.Enable(n.ctx); err != nil {
 		return nil, err
 	}
+	n.keys.RenewIfInvalid()
 	n.openMember()
 	if err := n.openBackups(); err != nil {
 		return nil, err

@@ -168,6 +168,7 @@ func (k *Keychain) Rename(clusterID string, a *Authority, now time.Time) error {
 	}
 	return k.change(func(rec *record) error {
 		rec.ClusterID = clusterID
+		rec.Enrolments = Enrolments{} // the new cluster counts on from this node's log, which may lack the last ones
 		return rec.setCertificate(r.key, cert)
 	})
 }

@@ -35,6 +35,8 @@ type record struct {
 	Roots     [][]byte `json:"roots"`   // the trusted authorities, DER
 	// Rev is the revision of the replicated state that last changed Secrets, InUse or Roots.
 	Rev uint64 `json:"rev,omitempty"`
+	// Enrolments is empty until the node has applied a state, and in the files of older versions.
+	Enrolments Enrolments `json:"enrolments,omitzero"`
 	// Founding is the authority that this node created with its cluster, kept until it is in the replicated state.
 	Founding *Charter `json:"founding,omitempty"`
 }
@@ -249,7 +251,7 @@ func verify(leaf *x509.Certificate, roots []*x509.Certificate) (Holder, error) {
 		var invalid x509.CertificateInvalidError
 		if errors.As(err, &invalid) && invalid.Reason == x509.Expired {
 			return Holder{}, fmt.Errorf("the certificate has expired or is not yet valid (valid from %s to %s): "+
-				"check the clocks, or join the node again with a join token",
+				"check the clocks, and look for code=certificate_expired in that node's log",
 				leaf.NotBefore.Format(time.RFC3339), leaf.NotAfter.Format(time.RFC3339))
 		}
 		return Holder{}, fmt.Errorf("the certificate isn't signed by this cluster's CA: %w", err)

@@ -111,10 +111,9 @@ func (m *Member) tryJoin(ctx context.Context, peer string) error {
 	return err
 }
 
-// reenrol uses a join token to replace a member's expired certificate, which all other nodes would
-// reject.
+// reenrol uses a join token to replace an expired certificate that the node couldn't renew by itself.
 func (m *Member) reenrol(ctx context.Context) {
-	for ctx.Err() == nil {
+	for ctx.Err() == nil && time.Now().After(m.o.Keys.NotAfter()) {
 		err := errors.New("this node needs a certificate, but knows no node to request it from: set --join")
 		for _, peer := range m.o.Join {
 			if err = m.o.Keys.Enrol(ctx, peer, m.o.JoinToken); err == nil {

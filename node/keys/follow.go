@@ -16,8 +16,12 @@ import (
 	"github.com/botnode/botnode/trust"
 )
 
-// renewCheck is how often a node checks whether its certificate expires soon.
-const renewCheck = 10 * time.Minute
+// renewCheck is how often a node checks whether its certificate expires soon. validityCheck takes its place while the
+// node has no leader, since the certificate may be the cause.
+const (
+	renewCheck    = 10 * time.Minute
+	validityCheck = time.Second
+)
 
 // Follow keeps this node's keys in line with the replicated state: it takes
 // the steps of a rotation, and renews its certificate.
@@ -29,9 +33,13 @@ func (k *Keys) Follow(ctx context.Context) {
 	var seen uint64
 	failed := false
 	for ctx.Err() == nil {
+		k.RenewIfInvalid()
 		var t trustView
 		k.state.View(func(s *fsm.State) { t = viewTrust(s.Trust(), k.o.ID) })
 		wait := renewCheck
+		if k.state.Freshness().Stale {
+			wait = validityCheck
+		}
 		if t.rev != seen || failed || k.expiresSoon() {
 			err := k.reconcile(ctx, t)
 			failed = err != nil
@@ -98,6 +106,7 @@ type trustView struct {
 	roots            [][]byte
 	sealed           []trust.SealedSecret
 	authority        fsm.Authority // in use
+	enrolments       trust.Enrolments
 	member           fsm.Member
 	known            bool // this node is a member
 }
@@ -109,6 +118,11 @@ func viewTrust(t *fsm.Trust, id string) trustView {
 	}
 	if len(t.Secret.Box) > 0 {
 		v.sealed = []trust.SealedSecret{{Epoch: t.Secret.Epoch, Under: t.Secret.Under, Box: t.Secret.Box}}
+	}
+	v.enrolments.Count = t.Enrolments
+	for _, other := range t.Members() {
+		member, _ := t.Member(other)
+		v.enrolments.Current = append(v.enrolments.Current, member.Enrolment)
 	}
 	v.member, v.known = t.Member(id)
 	return v
@@ -131,7 +145,15 @@ func (k *Keys) addrChanged() bool {
 // a state that predates the node's enrolment or keys: that state is being replayed, and its
 // certificates are stale.
 func (k *Keys) reconcile(ctx context.Context, t trustView) error {
-	if t.epoch == 0 || !k.Ready() || t.rev < k.Rev() || !t.known || t.member.Enrolment != k.Holder().Enrolment {
+	if t.epoch == 0 || !k.Ready() {
+		return nil
+	}
+	if err := k.LearnEnrolments(t.enrolments); err != nil {
+		return err
+	}
+	own := k.Holder().Enrolment
+	isMember := t.known && t.member.Enrolment == own && !k.HasEnded(own)
+	if !isMember || t.rev < k.Rev() {
 		return nil
 	}
 	if err := k.Learn(t.roots, t.sealed, t.epoch, t.rev); err != nil {
@@ -141,7 +163,7 @@ func (k *Keys) reconcile(ctx context.Context, t trustView) error {
 		return err
 	}
 	if k.needsRenewal(t) {
-		if err := k.renew(t); err != nil {
+		if err := k.renew(t.authority, t.roots); err != nil {
 			return err
 		}
 	}
@@ -177,9 +199,10 @@ func (k *Keys) sealSnapshot(ctx context.Context, t trustView) error {
 	return nil
 }
 
-// renew issues a new certificate for this node. Any holder of the secret can open the authority's key.
-func (k *Keys) renew(t trustView) error {
-	a, err := k.authority(t.authority)
+// renew issues a new certificate for this node. Any holder of the secret can open the authority's key. The node
+// trusts roots from then on, in addition to those that it has.
+func (k *Keys) renew(signer fsm.Authority, roots [][]byte) error {
+	a, err := k.authority(signer)
 	if err != nil {
 		return err
 	}
@@ -191,8 +214,8 @@ func (k *Keys) renew(t trustView) error {
 	if err != nil {
 		return err
 	}
-	k.o.Log.Info("renewed the node's certificate", zap.Uint64("epoch", t.authority.Epoch))
-	return k.Accept(r, trust.Grant{ClusterID: k.Holder().ClusterID, Cert: cert, Roots: t.roots})
+	k.o.Log.Info("renewed the node's certificate", zap.Uint64("epoch", signer.Epoch))
+	return k.Accept(r, trust.Grant{ClusterID: k.Holder().ClusterID, Cert: cert, Roots: roots})
 }
 
 // authority opens the key of a replicated authority.

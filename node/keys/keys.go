@@ -79,6 +79,8 @@ type Keys struct {
 	// sealed is an upper bound of the epoch of the secret that encrypts the node's snapshot. It is owned by Follow.
 	sealed uint64
 	named  bool // the certificate was made to fit this process's addresses; owned by Follow
+	// nextRenewal is when RenewIfInvalid tries again. It is owned by Follow.
+	nextRenewal time.Time
 }
 
 // Open opens a node's keys, if the node uses TLS to the others.
@@ -137,7 +139,7 @@ func (k *Keys) checkRevoked(h trust.Holder) error {
 	}
 	revoked := false
 	k.state.View(func(s *fsm.State) { revoked = s.Trust().Revoked(h.ID, h.Enrolment) })
-	if revoked {
+	if revoked || k.HasEnded(h.Enrolment) {
 		return fmt.Errorf("node %s was removed from the cluster, or another node took its id: "+
 			"to join again, start the node with an empty --data-dir and a join token", h.ID)
 	}
