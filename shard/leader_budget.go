@@ -10,43 +10,12 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/shard/protocol"
 )
 
 // A bot's budget is its session start limit: how many more IDENTIFYs Discord accepts today. The leader reads it from
 // Discord, and commits it to the state.
-
-// loggedWarning is a logged warning, kept so that it isn't repeated at every attempt.
-type loggedWarning struct {
-	text string
-	at   time.Time
-}
-
-// warnInterval is how often the same warning is given.
-const warnInterval = time.Minute
-
-// warnBudgetUnread warns that the session start limit could not be read, at most once a minute for the same error.
-func (l *leaderLoop) warnBudgetUnread(bot string, err error) {
-	if errors.Is(err, ErrTokenRefused) || errors.Is(err, rest.ErrNoToken) {
-		// Package node warns of these.
-		l.m.log.Debug("failed to fetch the session start limit", zap.String("bot", bot), zap.Error(err))
-		return
-	}
-	l.mu.Lock()
-	last := l.budgetWarnings[bot]
-	now := time.Now()
-	again := last.text == err.Error() && now.Sub(last.at) < warnInterval
-	if !again {
-		l.budgetWarnings[bot] = loggedWarning{text: err.Error(), at: now}
-	}
-	l.mu.Unlock()
-	if !again {
-		l.m.log.Warn("failed to fetch the session start limit; retrying",
-			zap.String("bot", bot), zap.String("code", "discord_unreachable"), zap.Error(err))
-	}
-}
 
 // beginBudgetRead marks a bot's session start limit as being read by led. It returns false if led is already reading
 // it, since the rules repeat their request every few seconds.
@@ -81,7 +50,7 @@ func (l *leaderLoop) readBudget(led *protocol.Leader, term uint64, bot string) {
 	outstanding := l.m.outstandingPermits(bot)
 	info, err := l.m.gatewayInfo(ctx, b)
 	if err != nil {
-		l.warnBudgetUnread(bot, err)
+		l.noteBudgetUnread(led, bot, err)
 		return
 	}
 	var generation uint64
@@ -113,6 +82,7 @@ func (l *leaderLoop) readBudget(led *protocol.Leader, term uint64, bot string) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		if l.leader == led {
+			delete(l.unread, bot)
 			led.BudgetRead(bot)
 			led.Recommended(bot, info.Shards)
 			led.SetBudgetReset(bot, l.m.now()+info.ResetAfter)

@@ -45,17 +45,17 @@ type leaderLoop struct {
 	begun         bool
 	loggedWaiting []string // the awaited nodes that were last logged
 	// awaitUntil is when the wait for SyncNodes ends; 0 until there has been a leader.
-	awaitUntil     protocol.Time
-	killed         map[fsm.NodeRef]bool        // processes whose death is confirmed, kept for later terms
-	unreachable    map[fsm.NodeRef]bool        // processes that are unreachable, also kept for later terms
-	budgetWarnings map[string]loggedWarning    // the last warning about an unread session start limit, by bot
-	reading        map[string]*protocol.Leader // the Leader that is reading each bot's session start limit
+	awaitUntil  protocol.Time
+	killed      map[fsm.NodeRef]bool        // processes whose death is confirmed, kept for later terms
+	unreachable map[fsm.NodeRef]bool        // processes that are unreachable, also kept for later terms
+	unread      map[string]unreadBudget     // why each bot's session start limit couldn't be read
+	reading     map[string]*protocol.Leader // the Leader that is reading each bot's session start limit
 }
 
 func newLeaderLoop(m *Manager) *leaderLoop {
 	return &leaderLoop{
 		m: m, wake: make(chan struct{}, 1), changed: make(chan struct{}, 1), killed: make(map[fsm.NodeRef]bool),
-		unreachable: make(map[fsm.NodeRef]bool), budgetWarnings: make(map[string]loggedWarning),
+		unreachable: make(map[fsm.NodeRef]bool), unread: make(map[string]unreadBudget),
 		reading: make(map[string]*protocol.Leader),
 	}
 }

@@ -226,15 +226,15 @@ func (b *Bot) GatewayURL(ctx context.Context) (string, error) {
 
 // askGateway reads the gateway's address from Discord's route Get Gateway. The route Get Gateway Bot has the address
 // too, but allows the whole cluster only two requests in five seconds, and the leader would take a shard that waited so
-// long for one that can't reach Discord. So Get Gateway Bot is asked only if a server in Discord's place lacks the
-// other route.
+// long for one that can't reach Discord. So Get Gateway Bot is asked only if the other route is rate limited, or if a
+// server in Discord's place lacks it.
 func (b *Bot) askGateway(ctx context.Context) (string, error) {
 	var answer struct {
 		URL string `json:"url"`
 	}
 	err := b.get(ctx, "/gateway", &answer)
 	lacksURL := err == nil && answer.URL == ""
-	if errors.Is(err, shard.ErrBadResponse) || lacksURL {
+	if errors.Is(err, shard.ErrBadResponse) || errors.Is(err, rest.ErrRateLimited) || lacksURL {
 		info, err := b.Info(ctx)
 		return info.URL, err
 	}

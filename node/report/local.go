@@ -156,6 +156,7 @@ func (l *Local) Report() status.Report {
 	}
 	rep.Bots = l.Bots.Names()
 	rep.Refused = l.Bots.Usage().Refused
+	rep.UnreadBudgets = l.Manager.UnreadBudgets()
 	rep.Problems = append(rep.Problems, status.BanProblems(l.Self.ID, l.Bots.Bans())...)
 	rep.Problems = append(rep.Problems, status.DelayProblems(l.Self.ID, l.Bots.Delayed(status.LongDelay))...)
 	rep.Problems = append(rep.Problems, status.FailureProblems(l.Self.ID, l.Bots.Failing(status.LongDelay))...)

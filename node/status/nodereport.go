@@ -50,6 +50,8 @@ type Report struct {
 	Copies CopyUsage `json:"copies,omitempty"`
 	// Refused says by bot why Discord's REST API refuses it.
 	Refused map[string]string `json:"refused,omitempty"`
+	// UnreadBudgets says by bot why a leader can't read the session start limit.
+	UnreadBudgets map[string]string `json:"unread_budgets,omitempty"`
 	// StoodDown is as in api.Node.
 	StoodDown []api.StoodDownFolder `json:"stood_down,omitempty"`
 	// Problems are those that the node's programs have reported, the node's bans, and its requests that wait.

@@ -239,6 +239,8 @@ func (f *finder) unconnectedShards(b *api.Bot) {
 	case b.Backlog.Paused:
 		f.add("shards_not_ready", "the shards connect once the event backlog shrinks",
 			"bot %s: %s%s", b.Name, waiting, nextTry(f.Status, b.Name))
+	case f.waitsForGatewayInfo(b):
+		f.shardsWaitForGatewayInfo(b, waiting)
 	case f.identifying(b):
 		f.add("shards_not_ready",
 			"wait with `botnode wait --for ready`. "+
@@ -254,6 +256,7 @@ func (f *finder) unconnectedShards(b *api.Bot) {
 // shards finds the problems of a bot's shards and their sessions.
 func (f *finder) shards(b *api.Bot) {
 	f.unconnectedShards(b)
+	f.gatewayInfoUnread(b)
 	if n := b.ShardsByState["manual"]; n > 0 && !b.Manual {
 		f.add("shards_disconnected", "reconnect each shard with `botnode shard connect N`",
 			"bot %s: an operator has disconnected %d of its shards", b.Name, n)

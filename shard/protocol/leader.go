@@ -112,6 +112,7 @@ type Leader struct {
 	avoidances    map[avoidKey]avoidance // the nodes that have recently failed to connect a bot's shards
 	keys          map[permitKey]*keyState
 	budgetRead    map[string]bool // bots whose budget was read in this term
+	budgetUnread  map[string]bool // bots whose budget couldn't be read at the last try
 	budgetAskedAt map[string]Time // when each bot's budget was last requested
 	backoffs      map[string]*identifyBackoff
 	growths       map[string]growth
@@ -147,6 +148,7 @@ func NewLeader(t Timing, established Time) *Leader {
 		avoidances:    make(map[avoidKey]avoidance),
 		keys:          make(map[permitKey]*keyState),
 		budgetRead:    make(map[string]bool),
+		budgetUnread:  make(map[string]bool),
 		budgetAskedAt: make(map[string]Time),
 		backoffs:      make(map[string]*identifyBackoff),
 		growths:       make(map[string]growth),
@@ -252,6 +254,7 @@ func (l *Leader) resetAfterRestore() {
 	clear(l.refusedIn)
 	clear(l.keys)
 	clear(l.budgetRead)
+	clear(l.budgetUnread)
 	clear(l.backoffs)
 }
 

@@ -32,8 +32,11 @@ type permitAsk struct {
 // budgetEvery is the shortest interval between two requests for a bot's budget.
 const budgetEvery = 2 * time.Second
 
-// exhaustedEvery is how often the budget is read while it is used up.
-const exhaustedEvery = 20 * time.Second
+// exhaustedEvery is how often the budget is read while it is used up, and unreadEvery while that fails.
+const (
+	exhaustedEvery = 20 * time.Second
+	unreadEvery    = 20 * time.Second
+)
 
 // sharedEvery is how long a budget reading stays valid if other clusters share the bot.
 const sharedEvery = 30 * time.Second
@@ -50,7 +53,14 @@ func (l *Leader) AskedPermit(now Time, bot string, key uint32, k fsm.ShardKey, e
 }
 
 // BudgetRead records that the bot's session start limit was read and committed in this term.
-func (l *Leader) BudgetRead(bot string) { l.budgetRead[bot] = true }
+func (l *Leader) BudgetRead(bot string) {
+	l.budgetRead[bot] = true
+	delete(l.budgetUnread, bot)
+}
+
+// BudgetUnread records that Discord hasn't told the bot's session start limit. The budget in the state, which has
+// counted each permit since the last reading, then takes its place.
+func (l *Leader) BudgetUnread(bot string) { l.budgetUnread[bot] = true }
 
 func (l *Leader) key(k permitKey) *keyState {
 	ks := l.keys[k]
@@ -65,6 +75,9 @@ func (l *Leader) key(k permitKey) *keyState {
 // Timing.Identify after this node saw the previous one cleared.
 func (l *Leader) planPermits(now Time, s *fsm.State, b *fsm.Bot) {
 	l.updateBackoff(now, b)
+	if l.budgetUnread[b.Name] && now >= l.budgetAskedAt[b.Name]+unreadEvery {
+		l.RequestBudget(now, b.Name)
+	}
 	for _, key := range b.PermitKeys() {
 		holder, held := b.Permit(key)
 		id := permitKey{b.Name, key}
@@ -179,9 +192,9 @@ func (l *Leader) RequestBudget(now Time, bot string) {
 }
 
 // withinBudget reports whether session starts are left beyond the reserve. It requests the budget if this term hasn't
-// read it yet.
+// tried to read it yet.
 func (l *Leader) withinBudget(now Time, b *fsm.Bot) bool {
-	if !l.budgetRead[b.Name] {
+	if !l.budgetRead[b.Name] && !l.budgetUnread[b.Name] {
 		l.RequestBudget(now, b.Name)
 		return false
 	}

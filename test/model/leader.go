@@ -134,6 +134,10 @@ func (n *node) reachesDiscord() bool {
 func (n *node) readBudget(led *protocol.Leader) {
 	n.s.on(n, n.s.between(10*time.Millisecond, 200*time.Millisecond), func() {
 		if n.s.discord.out() || !n.reachesDiscord() {
+			if n.lead == led {
+				led.BudgetUnread(botName)
+				n.planSoon(0)
+			}
 			return
 		}
 		n.proposeAsLeader(&fsm.Budget{Bot: botName, Budget: fsm.IdentifyBudget{

@@ -41,6 +41,7 @@ var Kinds = map[string]Kind{
 	"files_path_blocked":      Fault,
 	"files_unreplicated":      Fault,
 	"flags_differ":            Advisory,
+	"gateway_info_unread":     Note,
 	"handlers_lag":            Fault,
 	"heartbeat_failed":        Advisory,
 	"identify_budget":         Fault,
