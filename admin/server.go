@@ -15,6 +15,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/network/connlimit"
+	"github.com/botnode/botnode/internal/network/freebind"
 	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/trust"
 )
@@ -141,7 +142,7 @@ func (s *Server) counted(next http.Handler) http.Handler {
 }
 
 // Listen binds the address that flag gave. It binds beyond loopback only if open is set, because
-// any client that reaches an unprotected API controls the cluster.
+// any client that reaches an unprotected API controls the cluster. On Linux the machine needn't have the address.
 func Listen(flag, addr string, open bool) (net.Listener, error) {
 	host, port, err := net.SplitHostPort(addr)
 	if err != nil {
@@ -154,7 +155,8 @@ func Listen(flag, addr string, open bool) (net.Listener, error) {
 		return nil, errs.WithHint(fmt.Errorf("%w: %s %s", errs.ErrInsecureBind, flag, addr),
 			"set BOTNODE_ADMIN_TOKEN, listen on 127.0.0.1, or accept the risk with --insecure")
 	}
-	ln, err := net.Listen("tcp", net.JoinHostPort(host, port)) //nolint:noctx // binding doesn't block
+	config := net.ListenConfig{Control: freebind.Control}
+	ln, err := config.Listen(context.Background(), "tcp", net.JoinHostPort(host, port))
 	if errors.Is(err, syscall.EADDRINUSE) {
 		return nil, errs.WithHint(fmt.Errorf("port %s is already in use: %w", port, err),
 			"stop the process that uses the port, or choose another "+flag)

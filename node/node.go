@@ -138,6 +138,9 @@ func New(o Options) (_ *Node, err error) {
 	if err := cluster.CheckLog(n.identity, n.raft.Load()); err != nil {
 		return nil, err
 	}
+	if err := n.checkAddrs(); err != nil {
+		return nil, err
+	}
 	if n.keys.Missing() {
 		return nil, keys.ErrGone
 	}
@@ -216,7 +219,7 @@ func (n *Node) Start() error {
 		n.backups.Run, n.warnIfNotHeld, n.encryptExisting,
 		n.stories.Write, n.stories.FollowBots, n.logs.Write,
 		n.errorList.Run, n.reportLastCrash, n.tellOfCrashLoop, n.newAlerter().Run, n.newHeartbeat().Run,
-		n.keys.Follow, n.keys.CloseRemoved,
+		n.keys.Follow, n.keys.CloseRemoved, n.tellOfMissingAddrs,
 	} {
 		n.run(follow)
 	}

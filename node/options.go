@@ -116,6 +116,8 @@ type Options struct {
 	ClusterAddr   string     // host:port that the node binds for other nodes
 	AdvertiseAddr string     // host:port that others reach it under; "" for the bound one
 	HTTPAddr      string     // host:port of the admin API
+	// ServerAddrs are the addresses that the servers around the node bind, by their flags.
+	ServerAddrs map[string]string
 	// OutsideKeys seal the key under which DataDir is encrypted. Without them that key lies unencrypted in DataDir.
 	OutsideKeys datakey.Outside
 	// ClusterName is shown in the status and the console, so that people tell clusters apart. Nothing depends on it.

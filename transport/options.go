@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"net"
 	"strconv"
+	"syscall"
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/internal/network/freebind"
 	"github.com/botnode/botnode/internal/network/rawio"
 )
 
@@ -24,7 +26,9 @@ type Network interface {
 type kernel struct{ net.Dialer }
 
 func (*kernel) Listen(network, addr string) (net.Listener, error) {
-	config := net.ListenConfig{Control: limitRetransmission}
+	config := net.ListenConfig{Control: func(network, addr string, socket syscall.RawConn) error {
+		return errors.Join(freebind.Control(network, addr, socket), limitRetransmission(network, addr, socket))
+	}}
 	// Go would listen with Multipath TCP, for which Linux has no such limit. No node dials with it.
 	config.SetMultipathTCP(false)
 	ln, err := config.Listen(context.Background(), network, addr)
@@ -37,13 +41,14 @@ func (k *kernel) DialContext(ctx context.Context, network, addr string) (net.Con
 }
 
 func (*kernel) ListenPacket(network, addr string) (net.PacketConn, error) {
-	c, err := net.ListenPacket(network, addr) //nolint:noctx // binding doesn't block
+	config := net.ListenConfig{Control: freebind.Control}
+	c, err := config.ListenPacket(context.Background(), network, addr)
 	return rawio.WrapPacketConn(c), err
 }
 
 // Options configure a Transport. Bind and ID are required.
 type Options struct {
-	// Bind is the host:port of both sockets. Port 0 picks a free pair.
+	// Bind is the host:port of both sockets. Port 0 picks a free pair. On Linux the machine needn't have that address.
 	Bind string
 	// Advertise is the host:port that others dial; empty means the bound one. A
 	// missing or zero port stands for the bound port.

@@ -71,7 +71,7 @@ func (m *machine) faults() (faults []problem) {
 		add("free 1 GiB for each of /var/lib, /opt and /usr/local; `df -h` shows the disks",
 			"has only %d MiB of disk left", m.freeBytes>>20)
 	}
-	if m.addr == "" {
+	if m.addr == "" && !m.hasLostAddr() { // checkAddrs says more
 		add("give its address with --addr "+m.host.Name+"=IP", "has no address at which other machines could reach it")
 	}
 	hasUnit := m.active || m.enabled

@@ -58,12 +58,14 @@ func clientOf(t *tunnel.Tunnel, token string) *api.Client {
 func try(ctx context.Context, wait time.Duration, request func(context.Context) error) (last error) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
+	tell := waitTeller(ctx)
 	_ = pause.Poll(ctx, pollEvery, func() bool { // last says more than the context's error
 		once, cancel := context.WithTimeout(ctx, requestTimeout)
 		defer cancel()
 		err := request(once)
 		if err == nil || ctx.Err() == nil || last == nil {
 			last = err
+			tell(err)
 		}
 		return err == nil
 	})
@@ -92,6 +94,7 @@ func (r *run) lookAtCluster(ctx context.Context, f *facts) {
 		}
 		return err
 	})
+	f.hasOutdatedAddrs = f.cluster == nil && r.hasOutdatedAddrs(ctx, running)
 }
 
 func (r *run) readCluster(ctx context.Context, client *api.Client) (*cluster, error) {

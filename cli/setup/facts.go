@@ -44,6 +44,8 @@ type facts struct {
 	// cluster is nil if no member has answered that has a leader. clusterErr says why, if any member is running.
 	cluster    *cluster
 	clusterErr error
+	// hasOutdatedAddrs says that there is no leader, and that a running member lacks the address of another one.
+	hasOutdatedAddrs bool
 	// releaseID is that of the current release, and paths are the replicated ones. See lookAtMove.
 	releaseID uint64
 	paths     []string

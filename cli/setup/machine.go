@@ -57,6 +57,8 @@ type machine struct {
 
 	// id and addr are the name and the IP address that the host's node has, or is going to get.
 	id, addr string
+	// startedAddr is the address with which this run has started the node, or "".
+	startedAddr string
 }
 
 // identity is the part of a node's file node.json that says where the node belongs.
@@ -149,7 +151,10 @@ func (m *machine) arch() string {
 func (m *machine) name(given string) {
 	m.id = cmp.Or(m.identity.Node, nodeName(m.host))
 	candidates := slices.Concat([]string{m.loginAddr}, m.addrs)
-	if m.record != nil && m.cluster() != "" {
+	switch {
+	case m.hasLostAddr():
+		candidates = addrsLike(m.record.Listen, candidates)
+	case m.record != nil && m.cluster() != "":
 		candidates = []string{m.record.Addr}
 	}
 	m.addr = given

@@ -14,30 +14,31 @@ type action string
 
 // The actions, in the order in which a plan has them.
 const (
-	getBinary     action = "binary"   // reads or builds botnode for one processor
-	startNode     action = "start"    // starts a member that is down
-	install       action = "install"  // installs a node that isn't a member yet
-	create        action = "create"   // creates the cluster
-	dropNode      action = "drop"     // removes a member that is gone
-	join          action = "join"     // makes a node a voter
-	leave         action = "leave"    // has a running member leave
-	retire        action = "retire"   // turns off the node of a host that has left
-	restart       action = "restart"  // restarts a member with other files, while all others are up
-	markUpToDate  action = "uptodate" // lets an outdated node run handlers again
-	stayOffline   action = "offline"  // keeps the cluster from Discord while the old bot runs
-	storeToken    action = "token"    // stores the bot's token
-	restore       action = "restore"  // restores a backup
-	remember      action = "remember" // makes the project's tokens, and writes its files
-	bringData     action = "data"     // brings in the bot's data and secrets
-	carryOver     action = "pm2"      // sets the variables and the keys that the bot had from pm2
-	setHome       action = "home"     // has the bot prefer a node; it comes earlier if the former home leaves
-	deployCode    action = "deploy"   // deploys for the first time
-	deployStopped action = "advance"  // deploys for the first time, and keeps the bot stopped
-	startBot      action = "resume"   // connects to Discord, and ends that stop
-	fetchFiles    action = "fetch"    // brings in files that the move has left behind
-	deployCommand action = "command"  // deploys again, to change the bot's command
-	saveBackup    action = "backup"   // saves a backup on this computer
-	verify        action = "verify"   // waits for the bot and its spare nodes
+	getBinary     action = "binary"    // reads or builds botnode for one processor
+	startNode     action = "start"     // starts a member that is down
+	introduce     action = "introduce" // tells a member the new address of another one
+	install       action = "install"   // installs a node that isn't a member yet
+	create        action = "create"    // creates the cluster
+	dropNode      action = "drop"      // removes a member that is gone
+	join          action = "join"      // makes a node a voter
+	leave         action = "leave"     // has a running member leave
+	retire        action = "retire"    // turns off the node of a host that has left
+	restart       action = "restart"   // restarts a member with other files, while all others are up
+	markUpToDate  action = "uptodate"  // lets an outdated node run handlers again
+	stayOffline   action = "offline"   // keeps the cluster from Discord while the old bot runs
+	storeToken    action = "token"     // stores the bot's token
+	restore       action = "restore"   // restores a backup
+	remember      action = "remember"  // makes the project's tokens, and writes its files
+	bringData     action = "data"      // brings in the bot's data and secrets
+	carryOver     action = "pm2"       // sets the variables and the keys that the bot had from pm2
+	setHome       action = "home"      // has the bot prefer a node; it comes earlier if the former home leaves
+	deployCode    action = "deploy"    // deploys for the first time
+	deployStopped action = "advance"   // deploys for the first time, and keeps the bot stopped
+	startBot      action = "resume"    // connects to Discord, and ends that stop
+	fetchFiles    action = "fetch"     // brings in files that the move has left behind
+	deployCommand action = "command"   // deploys again, to change the bot's command
+	saveBackup    action = "backup"    // saves a backup on this computer
+	verify        action = "verify"    // waits for the bot and its spare nodes
 )
 
 // step is one step of a plan.
@@ -152,6 +153,7 @@ func (p *planner) refuse(cure, format string, args ...any) {
 // Otherwise any plan would be a guess.
 func (p *planner) knowsEnough() bool {
 	before := len(p.problems)
+	p.checkAddrs()
 	members := p.members()
 	for _, m := range members {
 		switch {
@@ -182,6 +184,11 @@ func (p *planner) refuseTwoClusters(a, b *machine) {
 // planStart handles members that have no leader.
 func (p *planner) planStart() {
 	for _, m := range p.members() {
+		if p.movesFirst(m) {
+			p.planMove(m)
+			p.partial = true
+			continue
+		}
 		hasOtherBuild := m.trial != nil || m.record.Version != p.goBuild.Name
 		getsOtherBuild := p.request.inGo && m.wanted && hasOtherBuild
 		if !m.active || getsOtherBuild {
@@ -197,6 +204,7 @@ func (p *planner) planStart() {
 			p.partial = true
 		}
 	}
+	p.planIntroductions()
 	if p.partial && p.request.Restore {
 		p.refuse("leave out --restore to start that cluster again. To give up its data, move "+
 			perHost(p.members(), (*machine).dataDir)+" aside there",

@@ -22,7 +22,7 @@ func (p *planner) planNodes() {
 	}
 	var joining, restarting []*machine
 	for _, m := range p.wanted() {
-		if p.isVoter(m) && m.active {
+		if p.isRunningMember(m) {
 			restarting = append(restarting, m)
 		} else if !p.isVoter(m) {
 			joining = append(joining, m)
@@ -30,6 +30,11 @@ func (p *planner) planNodes() {
 	}
 	if p.isUpgrade() && p.cluster != nil {
 		p.add(step{action: saveBackup}, "save a backup from before the upgrade in %s", p.known.BackupDir())
+	}
+	for _, m := range p.members() {
+		if p.isVoter(m) && p.movesFirst(m) {
+			p.planMove(m)
+		}
 	}
 	for _, m := range p.wanted() {
 		p.planInstall(m)
@@ -66,7 +71,9 @@ func (p *planner) isVoter(m *machine) bool {
 	return n.Voter
 }
 
-func (p *planner) isRunningMember(m *machine) bool { return m.active && p.isVoter(m) }
+func (p *planner) isRunningMember(m *machine) bool {
+	return m.active && p.isVoter(m) && !p.movesFirst(m)
+}
 
 // recordOf returns what a wanted host is to be installed with, if it keeps its binary.
 func (p *planner) recordOf(m *machine) *record {
@@ -106,9 +113,9 @@ func (s *step) changes() []string {
 	return changes
 }
 
-// planInstall gets a node running on a wanted host, unless the host is a running voter.
+// planInstall gets a node running on a wanted host, unless the host is a voter that runs, or that planMove starts.
 func (p *planner) planInstall(m *machine) {
-	if p.isRunningMember(m) {
+	if p.isVoter(m) && (m.active || p.movesFirst(m)) {
 		return
 	}
 	if p.isVoter(m) {
@@ -149,7 +156,7 @@ func (p *planner) planDrops(joining []*machine) (leaving []*machine) {
 		case !p.isRemoved(n, m):
 			p.refuse("name its host too, or take it out of the cluster with --remove "+n.ID,
 				"the cluster has the node %s (%s), which is on none of these hosts", n.ID, n.ClusterAddr)
-		case m != nil && m.active:
+		case m != nil && (m.active || p.isVoter(m) && p.movesFirst(m)):
 			leaving = append(leaving, m)
 		case m == nil && n.State != "unknown":
 			p.refuse("give --remove the host as ssh reaches it, or turn that machine off",

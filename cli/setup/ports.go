@@ -11,14 +11,15 @@ import (
 	"github.com/botnode/botnode/internal/hosts/ssh"
 )
 
-// probePorts finds out which hosts can't reach each other on the cluster's port. It does nothing if no host is new.
+// probePorts finds out which hosts can't reach each other on the cluster's port. It does nothing if no host has
+// a new address.
 //
 // A firewall may refuse a connection just as a closed port does. So a host without a node listens for the moment.
 func probePorts(ctx context.Context, wanted []*machine) {
 	hosts := slices.DeleteFunc(slices.Clone(wanted), func(m *machine) bool {
 		return m.err != nil || m.addr == "" || len(m.lacksOf("bash", "timeout")) > 0
 	})
-	isNew := func(m *machine) bool { return m.cluster() == "" }
+	isNew := func(m *machine) bool { return m.cluster() == "" || m.getsOtherAddr() }
 	if len(hosts) < 2 || !slices.ContainsFunc(hosts, isNew) {
 		return
 	}

@@ -43,13 +43,14 @@ func (r *run) take(ctx context.Context, s step) error {
 		saveBackup: r.saveBackup, verify: r.verify, carryOver: r.carryOver, setHome: r.setHome,
 		stayOffline: r.stayOffline, deployStopped: r.deployStopped, startBot: r.startBot, fetchFiles: r.fetchFiles,
 		stopBot: r.stopBot, export: r.export, turnOff: r.turnOff, uninstall: r.uninstall, forget: r.forget,
-		markUpToDate: r.markUpToDate,
+		markUpToDate: r.markUpToDate, introduce: r.introduce,
 	}
-	return actions[s.action](ctx, s)
+	return actions[s.action](r.tellingOfWaits(ctx), s)
 }
 
 // install puts a node's files on its host, starts the node anew, and waits until it answers.
 func (r *run) install(ctx context.Context, s step) (err error) {
+	s.on.startedAddr = s.record.Addr
 	if s.record.Go != nil {
 		return r.installGo(ctx, s)
 	}
@@ -172,7 +173,7 @@ func (m *machine) joinAddr() string {
 	if m.record == nil || m.cluster() == "" {
 		return m.clusterAddr()
 	}
-	return net.JoinHostPort(m.record.Addr, m.port())
+	return net.JoinHostPort(cmp.Or(m.startedAddr, m.record.Addr), m.port())
 }
 
 // awaitVoters waits until one node sees that the chosen members vote, and have caught up.

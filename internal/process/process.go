@@ -123,6 +123,9 @@ func (p *Process) openNode() (err error) {
 	if p.adminPort.listener != nil {
 		o.HTTPAddr = p.AdminAddr()
 	}
+	o.ServerAddrs = map[string]string{
+		"--http-addr": p.o.Admin.Addr, "--proxy-addr": p.o.Proxy.Addr, "--metrics-addr": p.o.MetricsAddr,
+	}
 	if p.o.Metrics || p.o.Offsite != nil {
 		p.meter = metrics.NewMeter()
 		o.Metrics = p.meter

@@ -28,8 +28,8 @@ func (m *Member) joined() bool {
 	return m.o.State.Member() && m.o.Identity.Joining() == "" && !m.o.Identity.AwaitsVote()
 }
 
-// joinAgain handles the order to join at a node that is a member already. It changes nothing, and succeeds if peer
-// belongs to the same cluster.
+// joinAgain handles the order to join at a node that is a member already. It succeeds if peer belongs to the same
+// cluster. Its only effect is that the two learn each other's addresses, which may both have changed.
 func (m *Member) joinAgain(ctx context.Context, peer string) (api.JoinResult, error) {
 	if !membership.SameAddr(peer, m.o.Transport.Addr()) {
 		if err := m.checkSameCluster(ctx, peer); err != nil {
@@ -46,6 +46,7 @@ func (m *Member) checkSameCluster(ctx context.Context, peer string) error {
 	mine := m.o.ClusterID.Get()
 	theirs, err := m.claims.ask(once, peer)
 	if err == nil && theirs.Cluster == mine {
+		_, _ = m.o.Gossip.Join([]string{peer}) // a removed node is refused, and is told why below
 		return m.checkNotRemoved(ctx, peer)
 	}
 	listed := slices.ContainsFunc(m.o.Raft.Servers(), func(s consensus.Server) bool {

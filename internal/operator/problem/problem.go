@@ -15,6 +15,7 @@ const (
 
 // Kinds has the kind of each code. A code that only a newer node knows counts as a Fault.
 var Kinds = map[string]Kind{
+	"address_missing":         Advisory,
 	"alert_failed":            Advisory,
 	"backlog_full":            Fault,
 	"backlog_grows":           Fault,

@@ -22,6 +22,9 @@ type Host struct {
 	tun *os.File // our end of its interface
 }
 
+// device is the name of each host's interface.
+const device = "lab0"
+
 // newHost makes a namespace and its interface.
 func newHost(i int) (*Host, error) {
 	h := &Host{Addr: Addr(i)}
@@ -48,8 +51,7 @@ func (h *Host) plug() error {
 	if err != nil {
 		return fmt.Errorf("/dev/net/tun: %w", err)
 	}
-	const name = "lab0"
-	ifr, err := unix.NewIfreq(name)
+	ifr, err := unix.NewIfreq(device)
 	if err != nil {
 		return err
 	}
@@ -64,17 +66,39 @@ func (h *Host) plug() error {
 		return err
 	}
 	defer func() { _ = unix.Close(ctl) }()
-	mask := net.CIDRMask(prefix.Bits(), 32)
 	return errors.Join(
-		set(ctl, unix.SIOCSIFADDR, name, func(r *unix.Ifreq) error { return r.SetInet4Addr(h.Addr.AsSlice()) }),
-		set(ctl, unix.SIOCSIFNETMASK, name, func(r *unix.Ifreq) error { return r.SetInet4Addr(mask) }),
-		set(ctl, unix.SIOCSIFMTU, name, func(r *unix.Ifreq) error {
+		h.assignAddr(ctl),
+		set(ctl, unix.SIOCSIFMTU, device, func(r *unix.Ifreq) error {
 			r.SetUint32(mtu)
 			return nil
 		}),
-		set(ctl, unix.SIOCSIFFLAGS, name, up),
+		set(ctl, unix.SIOCSIFFLAGS, device, up),
 		set(ctl, unix.SIOCSIFFLAGS, "lo", up),
 	)
+}
+
+func (h *Host) assignAddr(ctl int) error {
+	mask := net.CIDRMask(prefix.Bits(), 32)
+	return errors.Join(
+		set(ctl, unix.SIOCSIFADDR, device, func(r *unix.Ifreq) error { return r.SetInet4Addr(h.Addr.AsSlice()) }),
+		set(ctl, unix.SIOCSIFNETMASK, device, func(r *unix.Ifreq) error { return r.SetInet4Addr(mask) }),
+	)
+}
+
+// SetAddr replaces the host's address, by its Addr or its SecondAddr.
+func (h *Host) SetAddr(addr netip.Addr) error {
+	h.Addr = addr
+	return onThread(func() error {
+		if err := h.Enter(); err != nil {
+			return err
+		}
+		ctl, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = unix.Close(ctl) }()
+		return h.assignAddr(ctl)
+	})
 }
 
 func up(r *unix.Ifreq) error {

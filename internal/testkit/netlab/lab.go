@@ -22,8 +22,12 @@ const mtu = 1500
 // prefix is the hosts' network. Nothing routes it but the package.
 var prefix = netip.MustParsePrefix("10.177.0.0/24")
 
-// maxHosts is how many hosts fit into prefix.
-const maxHosts = 200
+const (
+	// maxHosts is how many hosts fit into prefix.
+	maxHosts = 200
+	// secondAddrs is where the hosts' second addresses begin. There is room for those of the first 54.
+	secondAddrs = maxHosts
+)
 
 // Lab is a network of hosts.
 type Lab struct {
@@ -139,8 +143,14 @@ func (l *Lab) receiver(packet []byte) (int, bool) {
 		return 0, false
 	}
 	to := int(binary.BigEndian.Uint32(packet[16:20])) - int(binary.BigEndian.Uint32(prefix.Addr().AsSlice())) - 1
+	if to >= secondAddrs {
+		to -= secondAddrs
+	}
 	return to, to >= 0 && to < len(l.hosts)
 }
+
+// SecondAddr is a further address whose packets reach a host. The host has it only once SetAddr has set it.
+func SecondAddr(i int) netip.Addr { return Addr(secondAddrs + i) }
 
 // Addr is the address of a host.
 func Addr(i int) netip.Addr {

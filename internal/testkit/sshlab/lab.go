@@ -121,12 +121,7 @@ func (l *Lab) start(ctx context.Context) error {
 	if err := l.writeKeys(ctx); err != nil {
 		return err
 	}
-	var hosts strings.Builder
-	hosts.WriteString("127.0.0.1 localhost\n")
-	for _, m := range l.machines() {
-		fmt.Fprintf(&hosts, "%s %s\n", m.Addr, m.Name)
-	}
-	if err := os.WriteFile(filepath.Join(l.dir, "hosts"), []byte(hosts.String()), 0o600); err != nil {
+	if err := l.writeHosts(filepath.Join(l.dir, "hosts")); err != nil {
 		return err
 	}
 	for _, m := range l.machines() {
@@ -135,6 +130,16 @@ func (l *Lab) start(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// writeHosts writes the machines' names and addresses in the format of /etc/hosts.
+func (l *Lab) writeHosts(path string) error {
+	var hosts strings.Builder
+	hosts.WriteString("127.0.0.1 localhost\n")
+	for _, m := range l.machines() {
+		fmt.Fprintf(&hosts, "%s %s\n", m.Addr, m.Name)
+	}
+	return os.WriteFile(path, []byte(hosts.String()), 0o600)
 }
 
 // writeKeys makes the user's key and the servers' host keys, and lets the laptop know the latter.

@@ -134,6 +134,25 @@ func (m *Machine) PowerOff() {
 	m.Kill()
 }
 
+// Readdress kills a server, and takes its address away in exchange for another. The laptop knows the new one under the
+// server's name. A second call gives the first address back.
+func (m *Machine) Readdress(ctx context.Context) error {
+	m.Kill()
+	addr := netlab.SecondAddr(m.number)
+	if m.Addr == addr {
+		addr = netlab.Addr(m.number)
+	}
+	if err := m.SetAddr(addr); err != nil {
+		return err
+	}
+	hosts := filepath.Join(m.lab.dir, "hosts")
+	if err := m.lab.writeHosts(hosts); err != nil {
+		return err
+	}
+	_, err := m.lab.Laptop.Shell(ctx, "cat '"+hosts+"' >/etc/hosts")
+	return err
+}
+
 // Wipe kills a server, and boots it as it was at first. It keeps its address and its host key.
 func (m *Machine) Wipe() error {
 	m.Kill()
