@@ -264,7 +264,10 @@ func idIn(object []byte, field string) snowflake.ID {
 // The counterpart of an invitation is a GUILD_DELETE whose Unavailable is false: the bot was removed from the guild,
 // perhaps while it was offline.
 func (c *Context) Invited() bool {
-	if c.entry.Join != fsm.JoinUnknown || c.entry.Type != discord.EventGuildCreate {
+	if c.entry.Type != discord.EventGuildCreate {
+		return false
+	}
+	if c.entry.Join != fsm.JoinUnknown {
 		return c.entry.Join == fsm.JoinNew
 	}
 	// While a node of an older version is in the cluster, the state doesn't record joins. So go by the time of joining.

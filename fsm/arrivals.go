@@ -141,7 +141,7 @@ func (b *Bot) applyQueued(s *State, a *arrival, h *queuedEvent, inGuild bool, mo
 		if !a.Step(b.cache, h.Raw, h.slices, most) {
 			return false
 		}
-		b.journalEvent(s, sh, in, e, h.Handlers, nil)
+		b.journalEvent(s, sh, in, e, h.Handlers, cachedPast{})
 	case b.beginArrival(s, a, sh, e): // the guild is created again, or removed
 		return false
 	case h.Type == discord.EventInteractionCreate, h.Type == discord.EventReady:

@@ -6,6 +6,7 @@ import (
 
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 // Event is one dispatch event of Discord's gateway, as the owner of its shard has read it.
@@ -266,8 +267,26 @@ func (b *Bot) applyEvent(s *State, sh *Shard, in *intake, e *Event) {
 	if e.Type == discord.EventInteractionCreate && !e.Deep && s.hasRules(rulesInteractions) {
 		b.noteInteraction(e.Raw, in.at)
 	}
+	past := cachedPast{before: before, joinsVoice: b.joinsVoice(s, e)}
 	b.cacheEvent(s, sh, e)
-	b.journalEvent(s, sh, in, e, handlers, before)
+	b.journalEvent(s, sh, in, e, handlers, past)
+}
+
+// cachedPast is what an event's entry keeps of the cache as it was before the event.
+type cachedPast struct {
+	before     []byte
+	joinsVoice bool
+}
+
+// joinsVoice reports whether an event brings a member who was in no voice channel into one. Only a worker needs that.
+func (b *Bot) joinsVoice(s *State, e *Event) bool {
+	if e.Type != discord.EventVoiceStateUpdate || e.Deep || b.mainConsumer() == nil || !s.hasRules(rulesVoiceJoins) {
+		return false
+	}
+	policy := b.cache.Policies()[cache.VoiceStates]
+	cachesAll := policy.Mode == cache.On && policy.Filter == nil
+	_, wasInVoice := b.cache.VoiceState(e.Guild, discord.Snowflake(jsonscan.ID(jsonscan.Get(e.Raw, "user_id"))))
+	return cachesAll && !wasInVoice && jsonscan.ID(jsonscan.Get(e.Raw, "channel_id")) != 0
 }
 
 // cacheEvent applies an event to the caches.
@@ -279,8 +298,11 @@ func (b *Bot) cacheEvent(s *State, sh *Shard, e *Event) {
 }
 
 // journalEvent puts an event into the journal if anybody wants it there.
-func (b *Bot) journalEvent(s *State, sh *Shard, in *intake, e *Event, handlers []string, before []byte) {
+func (b *Bot) journalEvent(s *State, sh *Shard, in *intake, e *Event, handlers []string, past cachedPast) {
 	join := b.settleInvitation(s, e)
+	if past.joinsVoice {
+		join = JoinNew
+	}
 	s.changes.Intakes = append(s.changes.Intakes,
 		Intake{Event: *e, Bot: b, Shard: sh, SID: in.sid, At: in.at, Generation: s.Generation})
 	taken := &s.changes.Intakes[len(s.changes.Intakes)-1]
@@ -296,7 +318,7 @@ func (b *Bot) journalEvent(s *State, sh *Shard, in *intake, e *Event, handlers [
 	}
 	taken.Entry = &Entry{
 		Bot: b.Name, Shard: sh.Key, SID: in.sid, S: e.S, Type: e.Type,
-		Guild: e.Guild, Lane: e.Lane, At: in.at, Raw: s.payload(e.Raw), Before: before,
+		Guild: e.Guild, Lane: e.Lane, At: in.at, Raw: s.payload(e.Raw), Before: past.before,
 		Handlers: handlers, Runner: runner, Why: sh.Why, Join: join,
 	}
 	b.refuseIfStopped(taken.Entry)

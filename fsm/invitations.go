@@ -13,7 +13,8 @@ import (
 // outage, enters a guild into the cache before the guild's data arrives. So Bot.invited remembers such guilds until
 // their data has arrived.
 
-// Join says why a GUILD_CREATE was sent.
+// Join says why a GUILD_CREATE was sent. A VOICE_STATE_UPDATE has JoinNew if its member is known to have been in no
+// voice channel before.
 type Join uint8
 
 // The values of Join.

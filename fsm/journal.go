@@ -23,7 +23,7 @@ type Entry struct {
 	// Before is the cached object as it was before an update or delete event; nil if none was
 	// cached, or no handler wants the event.
 	Before []byte
-	Join   Join // why a GUILD_CREATE was sent
+	Join   Join // why a GUILD_CREATE was sent, or whether a VOICE_STATE_UPDATE is a join
 
 	Handlers []string // unfinished handlers, sorted; nil once all are done
 	Runner   NodeRef  // who may run the handlers

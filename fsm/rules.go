@@ -247,7 +247,8 @@ const (
 
 	rulesGivenUp = 12 // an entry whose runner dies while it runs alone is failed by its next runner
 
-	rulesSlowDisk = 12 // shards, fail-backs and the leadership avoid a node whose disk is slow
+	rulesSlowDisk   = 12 // shards, fail-backs and the leadership avoid a node whose disk is slow
+	rulesVoiceJoins = 12 // the entry of a VOICE_STATE_UPDATE says whether its member has joined
 
 	rulesImplied     = 12 // the cache makes the changes that an event implies, and for which Discord sends no event
 	rulesWholeBefore = 12 // an entry's old object has its guild's id, and the old emojis and stickers are kept too

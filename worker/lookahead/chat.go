@@ -16,6 +16,11 @@ const (
 	replyMessage = 19
 )
 
+// IsModeratedChat reports whether an event is chat in a channel where the bot may punish. guilds is the present cache.
+func IsModeratedChat(e *fsm.Entry, guilds *cache.Cache) bool {
+	return isChat(e, guilds.SelfID()) && mayPunish(guilds, e.Guild, idAt(e.Raw, "channel_id"))
+}
+
 // isChat reports whether an event is a message of another member that isn't addressed to the bot.
 func isChat(e *fsm.Entry, self discord.Snowflake) bool {
 	if e.Type != discord.EventMessageCreate || e.Guild == 0 {

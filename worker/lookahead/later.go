@@ -31,17 +31,18 @@ type Later struct {
 	ReplacesUpTo uint64
 
 	objects map[object]history
+	// mutedUpTo has, for each object with a muted event, the position of the event that takes that one back.
+	mutedUpTo map[object]uint64
 }
 
 // history has the positions of the newest events about an object.
 type history struct {
 	setAt, removedAt uint64
-	// chatAt is set for a member, and channel, the newest voice channel, for a voice state.
-	chatAt  uint64
+	// chatAt is set for a member.
+	chatAt uint64
+	// A voice state has last changed its channel at movedAt, to channel.
+	movedAt uint64
 	channel discord.Snowflake
-	// If isHalfMuted is set, the listeners have missed an event with the effect muted, and not yet its opposite.
-	isHalfMuted bool
-	muted       effect
 }
 
 // Add takes the journal's next event. self is the bot's user.
@@ -56,6 +57,9 @@ func (l *Later) Add(e *fsm.Entry, self discord.Snowflake) {
 			h.setAt = e.Pos
 		}
 	}
+	if s.kind == voiceState {
+		l.note(s.object, func(h *history) { h.noteVoiceState(e) })
+	}
 	switch {
 	case e.Type == discord.EventMessageCreate: // most events are messages, so they take no memory each
 		l.note(object{kind: typing, guild: e.Guild, id: s.user}, set)
@@ -65,11 +69,6 @@ func (l *Later) Add(e *fsm.Entry, self discord.Snowflake) {
 	case e.Type == discord.EventMessageDeleteBulk:
 		for _, id := range elements(jsonscan.Get(e.Raw, "ids")) {
 			l.note(object{kind: message, guild: e.Guild, id: idOf(id)}, remove)
-		}
-	case s.kind == voiceState:
-		l.note(s.object, func(h *history) { h.noteVoiceState(e) })
-		if s.effect != removes {
-			l.note(s.object, set)
 		}
 	case s.effect == removes:
 		l.note(s.object, remove)
@@ -87,57 +86,85 @@ func (l *Later) note(o object, change func(*history)) {
 	l.objects[o] = h
 }
 
-// noteVoiceState counts only a change of the channel as a removal. A member who joins and then mutes the microphone has
-// still joined.
+// noteVoiceState counts only a change of the channel. A member who joins and then mutes the microphone has still
+// joined.
 func (h *history) noteVoiceState(e *fsm.Entry) {
 	now := idAt(e.Raw, "channel_id")
 	if now != h.channel {
-		h.removedAt = e.Pos
+		h.movedAt = e.Pos
 	}
 	h.channel = now
 }
 
-// Supersedes returns why an event that has been added is superseded, or "". guilds is the present cache.
+// IsUndone reports whether what an event is about is gone by now. The event has been added.
+func (l *Later) IsUndone(e *fsm.Entry) bool {
+	s, isKnown := subjectOf(e)
+	if !isKnown {
+		return false
+	}
+	isGone := func(o object) bool { return l.objects[o].removedAt > e.Pos }
+	if s.kind == voiceState { // any event but a join also ends a stay that the listeners may know of
+		return e.Join == fsm.JoinNew && isGone(s.object)
+	}
+	hasLostItsObject := s.effect != removes && isGone(s.object)
+	return hasLostItsObject || slices.ContainsFunc(s.dependencies(e), isGone)
+}
+
+// Supersedes returns why an event from before the bot's login is superseded, or "". The event has been added, and
+// guilds is the present cache.
 func (l *Later) Supersedes(e *fsm.Entry, guilds *cache.Cache) Reason {
 	s, isKnown := subjectOf(e)
 	if !isKnown {
 		return ""
 	}
-	isGone := func(o object) bool { return l.objects[o].removedAt > e.Pos }
+	h := l.objects[s.object]
+	hasLeftItsVoiceChannel := s.effect != removes && h.movedAt > e.Pos
 	hasNewerChat := l.objects[object{kind: member, guild: e.Guild, id: s.user}].chatAt > e.Pos
-	hasLostItsObject := s.effect != removes && isGone(s.object)
 	switch {
-	case hasLostItsObject || slices.ContainsFunc(s.dependencies(e), isGone):
+	case l.IsUndone(e) || hasLeftItsVoiceChannel:
 		return Undone
-	case s.effect != creates && l.objects[s.object].setAt > e.Pos:
+	case s.effect != creates && h.setAt > e.Pos:
 		return Replaced
-	case hasNewerChat && isChat(e, guilds.SelfID()) && mayPunish(guilds, e.Guild, idAt(e.Raw, "channel_id")):
+	case hasNewerChat && IsModeratedChat(e, guilds):
 		return NewerChat
 	}
 	return ""
 }
 
-// NoteMuted records that no listener is called for an event.
-func (l *Later) NoteMuted(e *fsm.Entry) {
+// NoteMuted records that no listener is called for an event. If a later event takes it back, that one is to be muted
+// too, and so are the object's events in between: a bot that counts reactions must not see the removal of one that it
+// hasn't counted.
+//
+// That doesn't hold for the deletion of what the bot may know without the event, as from the response to its own
+// request. Nor does it hold for a message from before the login, whose deletion a plain supervisor's bot may see too.
+func (l *Later) NoteMuted(e *fsm.Entry, self discord.Snowflake, isBeforeLogin bool) {
 	s, _ := subjectOf(e)
 	isToggle := s.kind == reaction || s.kind == pollVote || s.kind == interest || s.kind == ban
-	isMembership := (s.kind == member || s.kind == guild) && s.effect != updates
-	if !isToggle && !isMembership {
+	// A new session repeats each guild.
+	joinsGuild := s.kind == member || (s.kind == guild && string(jsonscan.Get(e.Raw, "unavailable")) != "false")
+	joinsVoice := s.kind == voiceState && e.Join == fsm.JoinNew
+	isNewMessage := s.kind == message && s.user != self && !isBeforeLogin
+	var takenBackAt uint64
+	switch {
+	case s.effect == creates && (isToggle || joinsGuild || joinsVoice || isNewMessage):
+		takenBackAt = l.objects[s.object].removedAt
+	case s.effect == removes && isToggle: // a member who comes back has lost all roles, so that join has to run
+		takenBackAt = l.objects[s.object].setAt
+	}
+	if takenBackAt <= e.Pos {
 		return
 	}
-	// A member who comes back has lost all roles, so that join has to run. And a new session repeats each guild.
-	isJoin := s.effect == creates && string(jsonscan.Get(e.Raw, "unavailable")) != "false"
-	beginsPair := (isToggle || isJoin) && !l.UndoesMuted(e)
-	l.note(s.object, func(h *history) {
-		h.isHalfMuted = beginsPair
-		h.muted = s.effect
-	})
+	if l.mutedUpTo == nil {
+		l.mutedUpTo = map[object]uint64{}
+	}
+	l.mutedUpTo[s.object] = takenBackAt
 }
 
-// UndoesMuted reports whether an event only takes back a muted one. A bot that counts reactions must not see the
-// removal of a reaction that it hasn't counted.
-func (l *Later) UndoesMuted(e *fsm.Entry) bool {
+// FollowsMuted reports whether an event is muted together with an earlier one: see NoteMuted.
+func (l *Later) FollowsMuted(e *fsm.Entry) bool {
+	if len(l.mutedUpTo) == 0 {
+		return false
+	}
 	s, _ := subjectOf(e)
-	h := l.objects[s.object]
-	return h.isHalfMuted && s.effect != updates && s.effect != h.muted
+	return e.Pos <= l.mutedUpTo[s.object]
 }

@@ -200,7 +200,10 @@ func subjectOf(e *fsm.Entry) (s subject, isKnown bool) {
 // dependencies returns the objects without which a listener can't act on an event.
 func (s subject) dependencies(e *fsm.Entry) []object {
 	of := func(k kind, id discord.Snowflake) object { return object{kind: k, guild: e.Guild, id: id} }
-	all := []object{of(guild, e.Guild), of(channel, idAt(e.Raw, "channel_id")), of(member, s.user)}
+	all := []object{of(guild, e.Guild), of(channel, idAt(e.Raw, "channel_id"))}
+	if s.effect != removes { // the listeners may have counted what the member takes back
+		all = append(all, of(member, s.user))
+	}
 	switch {
 	case e.Type == discord.EventMessageReactionAdd:
 		all = append(all, of(message, s.id), of(allReactions, s.id), object{allReactions, e.Guild, s.id, emojiOf(e)})

@@ -31,6 +31,9 @@ const (
 	reacts        = "MESSAGE_REACTION_ADD 'message_id':'9','user_id':'5'"
 	unreacts      = "MESSAGE_REACTION_REMOVE 'message_id':'9','user_id':'5'"
 	roleIsMade    = "GUILD_ROLE_CREATE 'role':{'id':'2'}"
+	entersVoice   = "VOICE_STATE_UPDATE 'guild_id':'1','user_id':'5','channel_id':'3'"
+	movesInVoice  = "VOICE_STATE_UPDATE 'guild_id':'1','user_id':'5','channel_id':'4'"
+	leavesVoice   = "VOICE_STATE_UPDATE 'guild_id':'1','user_id':'5','channel_id':null"
 )
 
 func (r *rig) superseded() (count int) {
@@ -76,6 +79,79 @@ func TestWhichEventsOfAnOutageRun(t *testing.T) {
 	}
 }
 
+// The events wait behind two commands, which take 8 s.
+func TestWhichEventsFromAfterTheLoginRun(t *testing.T) {
+	const (
+		writes     = "MESSAGE_CREATE 'id':'9','author':{'id':'5'}"
+		botWrites  = "MESSAGE_CREATE 'id':'9','author':{'id':'7'}"
+		edits      = "MESSAGE_UPDATE 'id':'9'"
+		deletes    = "MESSAGE_DELETE 'id':'9'"
+		removesAll = "MESSAGE_REACTION_REMOVE_ALL 'message_id':'9'"
+	)
+	for name, tt := range map[string]struct {
+		earlier, events []string // the process before has run the earlier ones
+		want            string
+	}{
+		"chat":                   {nil, []string{memberChats, memberChats}, "run run"},
+		"changes":                {nil, []string{memberChanges, memberChanges}, "run run"},
+		"on and off":             {nil, []string{reacts, unreacts}, "mute mute"},
+		"off and on":             {nil, []string{unreacts, reacts}, "run run"},
+		"on, off and on":         {nil, []string{reacts, unreacts, reacts}, "mute mute run"},
+		"off, on and off":        {nil, []string{unreacts, reacts, unreacts}, "run mute mute"},
+		"all off, and on":        {nil, []string{reacts, removesAll, reacts}, "mute run run"},
+		"off, and gone":          {nil, []string{unreacts, memberLeaves}, "run run"},
+		"a short visit":          {nil, []string{memberJoins, memberChanges, memberLeaves}, "mute mute mute"},
+		"a return":               {nil, []string{memberLeaves, memberJoins}, "run run"},
+		"a deleted message":      {nil, []string{writes, edits, deletes}, "mute mute mute"},
+		"the bot's own message":  {nil, []string{botWrites, deletes}, "mute run"},
+		"a short call":           {nil, []string{entersVoice, movesInVoice, leavesVoice}, "mute mute mute"},
+		"a second call":          {nil, []string{entersVoice, leavesVoice, entersVoice}, "mute mute run"},
+		"a join and a move":      {nil, []string{entersVoice, movesInVoice}, "run run"},
+		"the end of a long call": {[]string{entersVoice}, []string{movesInVoice, leavesVoice, memberLeaves}, "run run run"},
+	} {
+		for _, replay := range []string{link.ReplayCurrent, link.ReplayNone} {
+			r := newRigWith(link.Settings{Replay: replay, Pace: true, LoadTimeoutMS: 30_000})
+			r.connectShard()
+			first := r.login(link.Message{}, 0)
+			r.commitAll(slices.Concat([]string{"GUILD_CREATE 'id':'1'"}, tt.earlier)...)
+			first.tick = time.Second
+			first.pass(healthyAfter)
+			r.exit(first.copy)
+			r.run(time.Second)
+
+			p := r.login(link.Message{Busy: true}, 4*time.Second)
+			p.tick = 200 * ms
+			for range 2 {
+				r.commitAll("MESSAGE_CREATE 'content':'!slow'")
+				p.pass(4 * time.Second)
+			}
+			p.modes = nil
+			r.commitAll(tt.events...)
+			p.sendReady(link.Message{})
+			p.pass(10 * time.Second)
+			if got := strings.Join(p.modes, " "); got != "run run "+tt.want {
+				t.Errorf("%s, %s: %q, want %q after the commands", name, replay, got, tt.want)
+			}
+		}
+	}
+}
+
+// A reaction is added during the outage, and removed when the bot is back.
+func TestPairAroundTheLoginIsMutedWhole(t *testing.T) {
+	for _, paced := range []bool{true, false} {
+		r := newOutage(link.Settings{Replay: link.ReplayCurrent, Pace: paced, LoadTimeoutMS: 30_000})
+		r.commitAll(reacts)
+		r.run(2 * time.Second)
+		p := r.login(link.Message{Busy: true}, 0)
+		r.commitAll(unreacts)
+		p.sendReady(link.Message{})
+		p.pass(time.Second)
+		if !slices.Equal(p.modes, []string{modeMute, modeMute}) {
+			t.Errorf("the modes are %q", p.modes)
+		}
+	}
+}
+
 func TestBotThatWasNotAwayGetsEveryEvent(t *testing.T) {
 	r := newOutage(link.Settings{Replay: link.ReplayCurrent, Pace: true})
 	p := r.login(link.Message{}, 0)
@@ -87,8 +163,9 @@ func TestBotThatWasNotAwayGetsEveryEvent(t *testing.T) {
 	for range 3 { // Discord replays them after a resume
 		r.commitWith(discord.EventMessageCreate, r.now-7*time.Second, `"author":{"id":"5"},`)
 	}
+	r.commitAll(memberLeaves)
 	p.pass(time.Second)
-	if len(r.began) != 2*PageSize+3 {
+	if len(r.began) != 2*PageSize+4 {
 		t.Errorf("%d events ran, and %d were superseded", len(r.began), r.superseded())
 	}
 }
@@ -113,7 +190,8 @@ func (r *rig) pause(d time.Duration) {
 	r.isCutOff = false
 }
 
-func TestChatOfALongPauseIsSuperseded(t *testing.T) {
+// A plain supervisor's bot would resume its session, and get the same burst.
+func TestChatOfALongPauseRuns(t *testing.T) {
 	r := newOutage(link.Settings{Replay: link.ReplayCurrent, Pace: true})
 	p := r.login(link.Message{}, 0)
 	p.pass(time.Second)
@@ -122,7 +200,7 @@ func TestChatOfALongPauseIsSuperseded(t *testing.T) {
 		r.commitWith(discord.EventMessageCreate, r.now-10*time.Second, `"author":{"id":"5"},`)
 	}
 	p.pass(2 * time.Second)
-	if len(r.began) != 1 {
+	if len(r.began) != 3 {
 		t.Errorf("%d events ran", len(r.began))
 	}
 }

@@ -81,16 +81,17 @@ func (d *delivery) advanceClock() { d.pace.clock.advance(d.host.at, d.needsRealS
 // needsRealSpeed reports whether a faster replay would make commands overlap that otherwise don't. Without an add-on,
 // the only work that the node knows of is that on an interaction whose user still waits.
 func (d *delivery) needsRealSpeed() bool {
+	clock := d.pace.clock
 	if d.addons.reportEvents() {
-		return len(d.pace.clock.working) <= fewWorking
+		return !clock.overlapAnyway(clock.working)
 	}
-	working := 0
+	var working []workingEvent
 	for _, in := range d.copy.interactions.awaited.all {
 		if in.userWaits(d.host.at) && d.now()-in.run.beganAt < longestWork {
-			working++
+			working = append(working, workingEvent{began: in.run.beganAt})
 		}
 	}
-	return working > 0 && working <= fewWorking
+	return len(working) > 0 && !clock.overlapAnyway(working)
 }
 
 // beginPaced records that an event begins.

@@ -32,10 +32,10 @@ func TestBacklogIsPaced(t *testing.T) {
 	}{
 		"one after the other":       {true, time.Second, 200 * ms, false, []Time{0, 200 * ms, 400 * ms}},
 		"also in Discord's replay":  {true, time.Second, 200 * ms, true, []Time{0, 200 * ms, 400 * ms}},
-		"as far apart as they came": {true, time.Second, time.Minute, false, []Time{0, 1000 * ms, 2000 * ms}},
+		"as far apart as they came": {true, time.Second, 1100 * ms, false, []Time{0, 1000 * ms, 2000 * ms}},
 		"five seconds at most":      {true, time.Minute, time.Minute, false, []Time{0, 5000 * ms, 10_000 * ms}},
-		"faster beside four others": {
-			true, 900 * ms, time.Minute, false, []Time{0, 900 * ms, 1800 * ms, 2700 * ms, 3000 * ms, 3300 * ms},
+		"faster beside two others": {
+			true, 1150 * ms, time.Minute, false, []Time{0, 1150 * ms, 1700 * ms, 2100 * ms},
 		},
 		"ignored events":           {true, time.Second, 0, false, []Time{0, 0, 0}},
 		"those that came together": {true, 4 * ms, time.Minute, false, []Time{0, 0, 0}},
@@ -72,7 +72,7 @@ func TestReactionInAReplayKeepsItsPlace(t *testing.T) {
 	p := r.login(link.Message{}, time.Minute)
 	r.commit(discord.EventMessageCreate, sent)
 	r.commit(discord.EventMessageReactionAdd, sent+50*ms)
-	r.commit(discord.EventMessageCreate, sent+100*ms)
+	r.commit(discord.EventMessageCreate, sent+speedUp*100*ms) // two are at work by then
 	p.pass(2 * time.Second)
 	if got, want := r.beginnings(), []Time{0, 0, 100 * ms}; !slices.Equal(got, want) {
 		t.Errorf("the events begin at %v, want %v", got, want)
@@ -138,6 +138,57 @@ func TestBacklogIsCaughtUpWith(t *testing.T) {
 				t.Error("the catch-up doesn't end")
 			}
 		})
+	}
+}
+
+// The bot gets a question every 2.5 s, and needs 6 s for each.
+func TestNewQuestionsOfAChatBotWaitBriefly(t *testing.T) {
+	const every, outage = 2500 * ms, 4 * time.Second
+	r := newOutage(link.Settings{Replay: link.ReplayCurrent, Pace: true})
+	asked := []Time{r.now, r.now + every}
+	r.commitAll(memberChats)
+	r.run(every)
+	r.commitAll(memberChats)
+	r.run(outage - every)
+	p := r.login(link.Message{}, 6*time.Second)
+	p.tick = 20 * ms
+	for range 24 {
+		p.pass(asked[len(asked)-1] + every - r.now)
+		asked = append(asked, r.now)
+		r.commitAll(memberChats)
+	}
+	p.pass(outage)
+	if len(r.began) != len(asked) {
+		t.Fatalf("%d of %d questions have begun", len(r.began), len(asked))
+	}
+	for i := 2; i < len(asked); i++ {
+		if waited := r.began[i] - asked[i]; waited > 3*time.Second {
+			t.Errorf("question %d has waited %v", i, waited)
+		}
+	}
+}
+
+// A ticket takes 2 s, and one is opened every 3 s. The bot also spends 30 ms on each of ten messages a second.
+func TestChatBesideCommandsDoesNotMakeThemOverlap(t *testing.T) {
+	const ticketEvery, ticketWork = 30, 2 * time.Second
+	r := newOutage(link.Settings{Pace: true, Reruns: link.RerunsNever})
+	for range 3 * ticketEvery {
+		r.say()
+		r.run(100 * ms)
+	}
+	p := r.login(link.Message{Busy: true}, ticketWork)
+	p.workOf = func(n int) time.Duration {
+		if n%ticketEvery == 1 {
+			return ticketWork
+		}
+		return 30 * ms
+	}
+	p.tick = 10 * ms
+	p.pass(9 * time.Second)
+	for i := ticketEvery; i < 3*ticketEvery; i += ticketEvery {
+		if apart := r.began[i] - r.began[i-ticketEvery]; apart < ticketWork {
+			t.Errorf("two tickets have begun %v apart", apart)
+		}
 	}
 }
 

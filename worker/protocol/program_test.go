@@ -41,10 +41,10 @@ func (r *rig) connectShard() {
 // commit commits an event that is read now, and that Discord has first sent at a time.
 func (r *rig) commit(event string, sent Time) { r.commitWith(event, sent, "") }
 
-// commitWith is commit for an event with further fields.
+// commitWith is commit for an event with further fields, which end with a comma. They override the usual ones.
 func (r *rig) commitWith(event string, sent Time, fields string) {
 	id := (rigEpoch.Add(sent).UnixMilli()-discord.Snowflake(0).Time().UnixMilli())<<22 + r.seq
-	raw := fmt.Appendf(nil, `{%s"id":"%d","channel_id":"1"}`, fields, id)
+	raw := fmt.Appendf(nil, `{"id":"%d","channel_id":"1",%s"nonce":0}`, id, fields)
 	cmd := &fsm.Events{
 		Bot: "default", Shard: fsm.ShardKey{Layout: 1}, Epoch: 1, SID: "s", Prev: r.seq, At: r.wall(),
 		Evs: []fsm.Event{{S: r.seq + 1, Type: event, Guild: rigGuild, Raw: raw}},
@@ -71,6 +71,7 @@ type program struct {
 	resetAt     Time
 	got         map[string]int // counts the events of each type
 	muted       int            // counts the events that only update the cache
+	modes       []string       // of the events, in their order
 	confirms    int            // counts the events whose beginning was to be reported at once
 	paced       map[uint64]bool
 	mostAtOnce  int      // of the events that have run together
@@ -137,6 +138,10 @@ func (p *program) read() {
 		if bytes.Equal(it.Tag, mutedTag) || bytes.Equal(it.Tag, replayTag) {
 			p.muted++
 		}
+		var tag struct{ Mode string }
+		if json.Unmarshal(it.Tag, &tag) == nil {
+			p.modes = append(p.modes, tag.Mode)
+		}
 		switch {
 		case it.Entry == nil:
 			stream.Pong(it.Ping)
@@ -184,6 +189,7 @@ func newOutage(settings link.Settings) *rig {
 	r := newRigWith(settings)
 	r.connectShard()
 	p := r.login(link.Message{}, 0)
+	p.tick = 100 * time.Millisecond
 	p.pass(healthyAfter)
 	r.exit(p.copy)
 	r.run(time.Second)

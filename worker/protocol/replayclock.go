@@ -10,8 +10,10 @@ import (
 const (
 	// longestWork is how long an event counts as having work left. It may itself be waiting for a later event.
 	longestWork = 5 * time.Second
-	// fewWorking is the most events with work left at which the clock runs at real speed. A bot that runs more at once
-	// has commands that overlap anyway.
+	// The clock runs at real speed while one event has work left, since a bot with two has commands that overlap anyway.
+	// But chat may run beside a command that never meets another. So beside one event that has worked for briefWork, the
+	// clock keeps real speed with up to fewWorking in all.
+	briefWork  = 250 * time.Millisecond
 	fewWorking = 3
 	// speedUp is how many times as fast the clock runs for a busier bot, and again after each period of the replay.
 	speedUp = 3
@@ -97,6 +99,21 @@ func (k *replayClock) advance(at Moment, needsRealSpeed func() bool) {
 	}
 }
 
+// overlapAnyway reports whether some events that have work left would also have run together without a replay.
+func (k *replayClock) overlapAnyway(working []workingEvent) bool {
+	if len(working) <= 1 || len(working) > fewWorking {
+		return len(working) > 1
+	}
+	lasting := 0
+	for _, e := range working {
+		if k.readAt-e.began >= briefWork {
+			lasting++
+		}
+	}
+	isCausedByReplay := k.readAt < k.limitedUntil+briefWork || len(k.shifts) > 0
+	return lasting != 1 && !isCausedByReplay
+}
+
 // turnTo prepares the clock for the next event: it jumps to that event if no event has work left, and else shifts the
 // event's shard if that is far behind. The clock has just been advanced.
 func (k *replayClock) turnTo(shard fsm.ShardKey, sentAt unixTime) {
@@ -132,6 +149,9 @@ func (k *replayClock) dueAt(shard fsm.ShardKey, sentAt unixTime) Time {
 	}
 	for _, e := range k.working {
 		due = min(due, e.until)
+		if now < e.began+briefWork && len(k.working) > 1 {
+			due = min(due, e.began+briefWork)
+		}
 	}
 	return due
 }

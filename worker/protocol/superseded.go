@@ -10,7 +10,8 @@ import (
 )
 
 // A bot assumes that an event has just happened. So an event that has waited for a bot that was away only updates the
-// cache if a later event has superseded it. Under a plain supervisor the bot wouldn't have got it at all.
+// cache if it has been undone since. An event from before the login also gives way to a newer one, since under a plain
+// supervisor the bot wouldn't have got it at all.
 
 const (
 	// supersededAfter is how long an event must have waited to give way to a newer one. An event that has been undone
@@ -97,9 +98,6 @@ func (s *superseding) forgetBacklog() {
 func (s *superseding) skipIfOver(v *view, e *fsm.Entry) (isSkipped, isKnown bool) {
 	why, isKnown := s.judge(v, e)
 	if why != "" {
-		if why != lookahead.ReplayOff {
-			s.later.NoteMuted(e)
-		}
 		s.count++
 		s.reports.progressChanged = true
 		s.host.emit(Superseded{Copy: s.ID, Entry: e, Why: why})
@@ -108,21 +106,20 @@ func (s *superseding) skipIfOver(v *view, e *fsm.Entry) (isSkipped, isKnown bool
 }
 
 func (s *superseding) judge(v *view, e *fsm.Entry) (why lookahead.Reason, isKnown bool) {
+	if s.later.FollowsMuted(e) && !s.mustRun(v, e) {
+		return lookahead.Undone, true
+	}
 	mayHaveWaited := s.replaysAbsence || s.mayPrecede(e, s.awayUntil)
 	if !s.isOn() || !mayHaveWaited || s.mustRun(v, e) {
 		return "", true
 	}
-	sentAt := s.sentAt(e)
-	// An event that was read in time only looks old if its reader's clock is behind.
-	isSurelyOld := e.Pos <= s.loggedIn.pos || millis(e.At-sentAt) >= lateAfter
-	if s.settings.Replay == link.ReplayNone && isSurelyOld && s.precedes(e, sentAt, s.loggedIn) {
+	sentAt := s.onOwnClock(s.copy.delivery.pace.sentAt(e))
+	isBeforeLogin := s.isBeforeLogin(e, sentAt)
+	if s.settings.Replay == link.ReplayNone && isBeforeLogin {
 		return lookahead.ReplayOff, true
 	}
 	cameWhileAway := e.Pos > s.awayFrom && s.precedes(e, sentAt, s.awayUntil)
 	s.replaysAbsence = cameWhileAway || (s.replaysAbsence && s.copy.delivery.pace.isReplaying())
-	if cameWhileAway && s.later.UndoesMuted(e) {
-		return lookahead.Undone, true
-	}
 	waited := millis(s.host.at.Wall - sentAt)
 	if !s.replaysAbsence || waited < lateAfter {
 		return "", true
@@ -130,11 +127,24 @@ func (s *superseding) judge(v *view, e *fsm.Entry) (why lookahead.Reason, isKnow
 	if s.awaitsRestOfBurst(e, waited) || !s.readLaterEvents(v) {
 		return "", false
 	}
-	why = s.later.Supersedes(e, v.bot.Cache())
-	if why != lookahead.Undone && waited <= supersededAfter {
+	if isBeforeLogin {
+		why = s.later.Supersedes(e, v.bot.Cache())
+	} else if s.later.IsUndone(e) {
+		why = lookahead.Undone
+	}
+	givesWayToNewer := why != "" && waited > supersededAfter
+	if why != lookahead.Undone && !givesWayToNewer {
 		return "", true
 	}
+	s.later.NoteMuted(e, s.supervisor.botUser, isBeforeLogin)
 	return why, true
+}
+
+// isBeforeLogin reports whether Discord sent an event before the program's login. sentAt is by this node's clock.
+func (s *superseding) isBeforeLogin(e *fsm.Entry, sentAt int64) bool {
+	// An event that was read in time only looks old if its reader's clock is behind.
+	isSurelyOld := e.Pos <= s.loggedIn.pos || millis(e.At-sentAt) >= lateAfter
+	return isSurelyOld && s.precedes(e, sentAt, s.loggedIn)
 }
 
 // mustRun reports whether an event runs whatever has followed it.
@@ -146,13 +156,13 @@ func (s *superseding) mustRun(v *view, e *fsm.Entry) bool {
 	return isRerun || cacheNeedsRun || isForVoiceClient
 }
 
-// sentAt returns when Discord first sent an event, by this node's clock.
-func (s *superseding) sentAt(e *fsm.Entry) int64 {
+// onOwnClock converts a time at Discord to this node's clock. Both are in Unix milliseconds.
+func (s *superseding) onOwnClock(atDiscord int64) int64 {
 	var clockLead time.Duration
 	if list := s.host.interactionsOf(s.Ref.Bot); list != nil {
 		clockLead = max(list.distance.ClockLead, 0) // in doubt, an event counts as new
 	}
-	return s.copy.delivery.pace.sentAt(e) + clockLead.Milliseconds()
+	return atDiscord + clockLead.Milliseconds()
 }
 
 // mayPrecede is a quick test for precedes.
@@ -180,7 +190,7 @@ func (s *superseding) readLaterEvents(v *view) bool {
 			s.read = s.events.all[i].Pos - 1
 		}
 	}
-	s.later.ReplacesUpTo = s.awayUntil.pos
+	s.later.ReplacesUpTo = s.loggedIn.pos
 	left := lookaheadPage
 	for e := range v.bot.RetainedFrom(s.read + 1) {
 		if left == 0 {

@@ -160,7 +160,7 @@ func (c *WorkerCopy) serve(state *fsm.State) {
 	c.checkCanary(&v)
 	c.checkHandover(&v)
 	c.followOverlapSetting()
-	c.life.checkLoading()
+	c.life.checkLoading(&v)
 	c.autoRestart.check(&v)
 	c.checkQuietWait(&v)
 	c.delivery.followAllow(&v)
