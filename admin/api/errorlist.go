@@ -15,7 +15,7 @@ const (
 	ErrorRefused  = "refused"  // Discord, or the node itself, refused a request
 	// ErrorInterrupted is an end of a worker's process that was no crash of the program, and has interrupted events.
 	ErrorInterrupted = "interrupted"
-	// ErrorUnanswered is a worker's slash command that has got no answer, although no listener has thrown.
+	// ErrorUnanswered is a worker's interaction that has got no answer, although no listener has thrown.
 	ErrorUnanswered = "unanswered"
 )
 

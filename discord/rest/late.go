@@ -146,16 +146,23 @@ func (l *Late) hasExpired(ctx context.Context) bool {
 // Withdraw ends a deferral that is no longer needed. The real @original then says that the bot didn't respond, or
 // is deleted if the user has had an answer or a notice. The caller has already marked the record as Withdrawn.
 //
-// The submission of a form (a modal) is the exception. If no node has begun to deliver an answer to it (ClaimedAt is
-// 0), and no delivery has left a stub, the program has never answered. The form's user then gets a message that says
-// so, unless the user has had a notice.
+// A form and a click are the exceptions, since their deferrals look as if the bot had accepted them. If no node has
+// begun to deliver an answer (ClaimedAt is 0), and no delivery has left a stub, the program has never answered. The
+// user then gets a message that says so, unless the user has had a notice.
 func (l *Late) Withdraw(ctx context.Context) error {
 	wasNeverAnswered := l.Record.ClaimedAt == 0 && l.Record.Stub == 0 && l.Record.Notice == deferral.NoNotice
-	if l.Kind == origin.Modal && wasNeverAnswered {
-		return l.sayFormIsUnanswered(ctx)
+	var err error
+	switch {
+	case wasNeverAnswered && l.Kind == origin.Modal:
+		err = l.sayUnanswered(ctx, deferral.FormUnanswered)
+	case wasNeverAnswered && l.Record.Type == deferral.DeferredUpdate && l.SaysUnanswered:
+		err = l.sayUnanswered(ctx, deferral.Unanswered)
+	default:
+		err = l.endOriginal(ctx)
 	}
-	err := l.endOriginal(ctx)
-	if status, _ := refusalOf(err); err != nil && status/100 != 4 {
+	status, _ := refusalOf(err)
+	isRefusedForGood := status/100 == 4 && status != http.StatusTooManyRequests
+	if err != nil && !isRefusedForGood {
 		return err
 	}
 	knownStub := l.Record.Stub
@@ -166,26 +173,16 @@ func (l *Late) Withdraw(ctx context.Context) error {
 	})
 }
 
-// sayFormIsUnanswered tells the user of a form that the bot hasn't answered it. The user can't know otherwise, because
-// the deferral has closed the form as if the bot had accepted it.
-func (l *Late) sayFormIsUnanswered(ctx context.Context) error {
-	notice := content{payload: fmt.Appendf(nil, `{"content":%q}`, deferral.FormUnanswered)}
+// sayUnanswered shows the user a text: in place of "thinking", or else in a private follow-up.
+func (l *Late) sayUnanswered(ctx context.Context, text string) error {
+	notice := content{payload: fmt.Appendf(nil, `{"content":%q}`, text)}
+	if l.Record.Type == deferral.DeferredUpdate {
+		_, err := l.webhook(ctx, http.MethodPost, "", notice.withPrivacy(true))
+		return err
+	}
 	m, err := l.fetchMessage(ctx, 0)
 	if err == nil && m.kind == loading {
 		_, err = l.webhook(ctx, http.MethodPatch, originalPath, notice)
-	}
-	if status, _ := refusalOf(err); err != nil && status/100 != 4 {
-		return err
-	}
-	// Two follow-ups would both show. So the follow-up is sent only by the node whose change marks the record as
-	// Deleted.
-	var first bool
-	err = l.save(ctx, func(r *deferral.Record) {
-		first = !r.Deleted
-		r.Deleted = true
-	})
-	if err == nil && first && l.Record.Type == deferral.DeferredUpdate {
-		_, err = l.webhook(ctx, http.MethodPost, "", notice.withPrivacy(true))
 	}
 	return err
 }

@@ -47,7 +47,11 @@ func (h *Host) withdrawDeferral(a protocol.Withdraw) {
 			wantsNotices := b != nil && b.Config.NoticeText(deferral.Interrupted) != ""
 			late.SaysUnanswered = wantsNotices && s.Rules >= fsm.RulesUnanswered
 		})
-		return fsm.Result{}, late.Withdraw(ctx)
+		err = late.Withdraw(ctx)
+		if err == nil && a.WasSkipped {
+			h.listWithdrawn(a.Interaction)
+		}
+		return fsm.Result{}, err
 	})
 }
 

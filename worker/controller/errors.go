@@ -9,7 +9,6 @@ import (
 	"github.com/botnode/botnode/internal/diagnostics/errpattern"
 	"github.com/botnode/botnode/internal/diagnostics/stack"
 	"github.com/botnode/botnode/internal/diagnostics/story"
-	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/internal/events/origin"
 	"github.com/botnode/botnode/shard"
 	"github.com/botnode/botnode/worker/link"
@@ -57,37 +56,6 @@ func (r *runs) listUnanswered(e *fsm.Entry) {
 	event := shard.StoryEvent(e, r.generation)
 	text := "Unanswered: " + origin.TypedCommand(event.Name) + " got no answer from the canary"
 	r.addToErrorList(event, story.Run{End: story.Failed, Err: text})
-}
-
-// The reasons why a command has got no answer.
-const (
-	unansweredByProgram = "The bot gave no answer in time, perhaps after an error; `botnode logs` has what it printed"
-	expiredWhileDown    = "The command expired while the bot was down"
-	expiredWhileBusy    = "The command expired before the bot could begin it"
-)
-
-// listNeverAnswered lists a command that the worker hasn't answered, unless a handler in Go or a client has. Discord
-// has then refused the node's deferral. Host.mu is held.
-func (h *Host) listNeverAnswered(a protocol.NeverAnswered) {
-	in := a.Interaction
-	record := h.deferralRecord(in.Bot, in.Token)
-	isAnsweredByOther := !in.Answered() && (record.Answered || record.Outcome == deferral.Preceded)
-	if !isAnsweredByOther {
-		runs := h.copies[a.Copy].runs
-		e := h.recentEvent(in.Bot, in.Pos)
-		runs.recordRefusalSince(e)
-		runs.listWithoutAnswer(e, unansweredByProgram)
-	}
-}
-
-// listWithoutAnswer adds an event to the list of errors, if it is a worker's slash command. e may be nil.
-func (r *runs) listWithoutAnswer(e *fsm.Entry, reason string) {
-	if r == nil || e == nil || e.Blanked() || !fsm.IsOfWorker(strings.TrimPrefix(r.handler, fsm.ConsumerHandler)) {
-		return
-	}
-	if event := shard.StoryEvent(e, r.generation); event.Kind == origin.Command {
-		r.addToErrorList(event, story.Run{End: story.Unanswered, Err: reason})
-	}
 }
 
 // noteMessage takes any message of the copy's add-on or supervisor, and notes what it says about errors and exits.

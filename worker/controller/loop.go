@@ -127,7 +127,7 @@ func (h *Host) carryOut(action protocol.Action) {
 	case protocol.AutoRestart:
 		h.copies[a.Copy].noteAutoRestart(a.Why)
 	case protocol.Skipped:
-		h.copies[a.Copy].runs.recordTooOld(a.Entry, a.WorkerDown)
+		h.copies[a.Copy].noteTooOld(a)
 	case protocol.Superseded:
 		h.copies[a.Copy].noteSuperseded(a)
 	case protocol.Unanswered:

@@ -155,6 +155,7 @@ func (c *Copy) noteReruns() {
 // would otherwise break without a word.
 func (c *Copy) noteSuperseded(a protocol.Superseded) {
 	c.runs.recordSkip(a.Entry, skipReasons[a.Why])
+	c.listSkipped(a.Entry, skippedByReplay)
 	if !c.hasSuperseded {
 		c.hasSuperseded = true
 		c.keep(botlog.Line{Kind: api.LogStderr, Text: "botnode: some events that have waited call no listener, " +

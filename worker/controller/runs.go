@@ -111,18 +111,6 @@ func (r *runs) noteIdentify(intents discord.Intents, guilds *cache.Cache) {
 	r.botUser = guilds.SelfID()
 }
 
-// recordTooOld records that the copy isn't given an interaction, because it is too old to be answered. workerDown means
-// that no copy was serving when the interaction arrived.
-func (r *runs) recordTooOld(e *fsm.Entry, workerDown bool) {
-	if workerDown {
-		r.recordSkip(e, story.WorkerDown)
-		r.listWithoutAnswer(e, expiredWhileDown)
-	} else {
-		r.recordSkip(e, story.TooOld)
-		r.listWithoutAnswer(e, expiredWhileBusy)
-	}
-}
-
 var skipReasons = map[lookahead.Reason]story.Reason{
 	lookahead.Undone: story.Undone, lookahead.Replaced: story.Replaced, lookahead.NewerChat: story.NewerChat,
 	lookahead.ReplayOff: story.ReplayOff,

@@ -65,6 +65,8 @@ type (
 	Withdraw struct {
 		*Call
 		Interaction *Interaction
+		// WasSkipped means that the worker has never run the interaction. That belongs in the list of errors.
+		WasSkipped bool
 	}
 	// UpdateVoice sends D as an Update Voice State (op 4) on the shard of Guild.
 	UpdateVoice struct {

@@ -37,7 +37,10 @@ const (
 	withdrawAgainAfter = 5 * time.Second
 	// withdrawAfter is how long a deferral stays after the worker has finished its event without an answer.
 	withdrawAfter = 5 * time.Second
-	// withdrawClientAfter is the same for a proxy client. It is longer, since nothing tells when a client is done.
+	// runnersLead is how much longer a node waits that hasn't run the event. So the node that withdraws a deferral knows
+	// whether the event has run at all.
+	runnersLead = 2 * sweepEvery
+	// withdrawClientAfter is withdrawAfter for a proxy client. Nothing tells when a client is done.
 	withdrawClientAfter = time.Minute
 	// deferredLife is how long a deferred interaction may wait for its answer. It leaves time for the withdrawal
 	// before the token expires.
@@ -199,17 +202,16 @@ func recordMadeBy(call *Call) (r deferral.Record) {
 // followRecord takes an interaction one step further, from what its record says. It reports whether more may follow.
 // ownRev is the Rev that this host has just given the record, or 0.
 func (d deferrer) followRecord(in *Interaction, r deferral.Record, age time.Duration, ownRev uint64) bool {
-	h := d.host
 	hasDeferral := r.Type != 0
+	// Users can't see the deferral of a click, so it needs a withdrawal only to tell them that the worker has skipped it.
+	isClick := r.Type == deferral.DeferredUpdate && in.Kind != origin.Modal
 	// Without a deferral, a worker's answer needs no record: the other nodes learn of it from the worker's progress.
 	othersNeedRecord := hasDeferral || d.list.defersForClients
 	switch {
 	case r.IsRefusal():
 		return d.sendRefusal(in, r, age)
 	case r.Withdrawn: // the deferral's message is to be deleted, and isn't yet
-		if ownRev != 0 || h.due(in.watch.changedAt+withdrawAgainAfter) {
-			h.emit(Withdraw{d.beginRequest(in), in})
-		}
+		d.sendWithdrawal(in, r, ownRev)
 	case r.Stub != 0: // the answer became a follow-up, so the deferral's own message has to be deleted
 		r.Withdrawn = true
 		d.proposeRecord(in, r)
@@ -225,15 +227,29 @@ func (d deferrer) followRecord(in *Interaction, r deferral.Record, age time.Dura
 		return false
 	case r.Outcome == deferral.Unsent: // no response of Discord is recorded yet
 		d.sendDeferral(in, age, ownRev)
-	case r.Type == deferral.DeferredUpdate && in.Kind != origin.Modal: // users can't see it, so it needs no withdrawal
+	case isClick && (r.Notice != deferral.NoNotice || !d.bot.WorkerDefers()):
 		return false
 	case d.isAbandoned(in, &r, age):
 		r.Withdrawn = true
+		r.Deleted = isClick && in.hasRunHere()
 		d.proposeRecord(in, r)
 	default:
 		in.watch.nextAt = nextPeriod(d.now(), sweepEvery)
 	}
 	return true
+}
+
+// sendWithdrawal withdraws a deferral if this host has just changed the record. A withdrawal may be a follow-up, which
+// two nodes must not both send. So if the host that was to send it seems to have died, the others first race for
+// another change of the record.
+func (d deferrer) sendWithdrawal(in *Interaction, r deferral.Record, ownRev uint64) {
+	if ownRev != 0 {
+		isUntold := r.Notice == deferral.NoNotice && r.ClaimedAt == 0 && r.Stub == 0
+		wasSkipped := isUntold && d.bot.WorkerDefers() && !in.hasRunHere()
+		d.host.emit(Withdraw{Call: d.beginRequest(in), Interaction: in, WasSkipped: wasSkipped})
+	} else if d.host.due(in.watch.changedAt + withdrawAgainAfter) {
+		d.proposeRecord(in, r)
+	}
 }
 
 // sendRefusal answers a command that came while the bot was stopped, and reports whether more may follow. The state has
@@ -372,6 +388,9 @@ func (d deferrer) isAbandoned(in *Interaction, r *deferral.Record, age time.Dura
 	wait := withdrawAfter
 	if d.list.defersForClients {
 		wait = withdrawClientAfter
+	}
+	if d.bot.WorkerDefers() && !in.hasRunHere() {
+		wait += runnersLead
 	}
 	hasWaited := d.now()-max(in.watch.lastOpenAt, in.watch.changedAt) >= wait
 	// A node sets ClaimedAt before it delivers the program's answer, and the delivery may take until DeliverWithin

@@ -43,7 +43,7 @@ func TestOldInteractionsAreNotWatchedDuringAReplay(t *testing.T) {
 	if len(actions) != 1 {
 		t.Fatalf("with contact, the node does %+v", actions)
 	}
-	if withdrawal, ok := actions[0].(Withdraw); !ok || withdrawal.Interaction.Token != "t0" {
+	if claim, ok := actions[0].(Propose); !ok || claim.Cmd.(*fsm.PutDeferral).Name != fsm.DeferralName("t0") {
 		t.Errorf("with contact, the node does %+v", actions[0])
 	}
 }
@@ -70,7 +70,7 @@ func TestReturningNodeWaitsBeforeItWithdrawsADeferral(t *testing.T) {
 	if n := actionsAt(time.Minute, true); n != 0 {
 		t.Errorf("%d actions at its return", n)
 	}
-	if n := actionsAt(time.Minute+withdrawAfter+sweepEvery, true); n != 1 {
+	if n := actionsAt(time.Minute+withdrawAfter+runnersLead+sweepEvery, true); n != 1 {
 		t.Errorf("%d actions after the wait, want the proposal of the withdrawal", n)
 	}
 }

@@ -48,6 +48,12 @@ func (in *Interaction) WasDeferred() bool { return in.deferred }
 // Answered reports whether a first answer has succeeded at this node.
 func (in *Interaction) Answered() bool { return in.answer.stage == answerAccepted }
 
+// hasRunHere reports whether the interaction's listeners have ended at this node, or still run. A copy that has
+// stopped before their end may have left the event to the next copy.
+func (in *Interaction) hasRunHere() bool {
+	return in.run.hasEnded() || (in.run.copy != nil && in.run.copy.isServing())
+}
+
 // RunnerID returns the id of the copy that has last begun the interaction at this node, or 0. It may have ended.
 func (in *Interaction) RunnerID() uint64 {
 	if in.run.copy == nil {
