@@ -16,8 +16,6 @@ const PAUSES_MS = 2000;
  * @property {'promise' | 'timer' | 'input' | 'other'} kind
  * @property {number} pausedMs how long the timers have lasted that lead to the code
  * @property {Context} [parent] of an `await` or a `then`: the promise that it waits for
- * @property {import('./races.cjs').Race} [race] the call of Promise.race or Promise.any that has made the promise
- * @property {boolean} [settled]
  */
 /**
  * Something that a work has begun, and that hasn't ended.
@@ -25,14 +23,6 @@ const PAUSES_MS = 2000;
  * @property {string} what names it for the log
  * @property {number} askedAt since when it has no answer, by performance.now(). It is -Infinity if no answer is due,
  *   and Infinity if an answer is sure to come.
- */
-/**
- * What the hooks need of the class Sleeps.
- * @typedef {object} SleepFinder
- * @property {(type: string) => void} noteResource
- * @property {(promise: Context) => void} notePromise
- * @property {(timer: import('./types.cjs').Timer, ms: number) => void} noteLongTimer
- * @property {(continuation: Context) => boolean} explains
  */
 
 /** What the hooks have recorded about a work. */
@@ -43,8 +33,8 @@ class WorkState {
   continuations = new Set();
   /** @type {Set<any>} the program's timers that lead into the background */
   longTimers = new Set();
-  /** @type {SleepFinder | undefined} is set for an event of a backlog */
-  sleeps;
+  /** After so much sleep, what the work begins is no longer an operation. */
+  pausesMs = PAUSES_MS;
   /** The work has begun to wait for an event of Discord. */
   awaitsEvent = false;
   /** Some of the work has awaited a timer, and has gone on in the background. */
@@ -55,6 +45,10 @@ class WorkState {
   lastInputAt = -Infinity;
   /** Is called before each callback that belongs to the work. */
   onCallback = () => {};
+  /** @type {(type: string, resource: any) => void} is called for each new timer, socket, child process and the like */
+  onResource = () => {};
+  /** @type {(timer: import('./types.cjs').Timer, ms: number) => void} is called for each of longTimers */
+  onLongTimer = () => {};
 }
 
 /** @type {Set<WorkState>} the works that haven't been stopped */

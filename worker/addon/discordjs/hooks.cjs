@@ -3,9 +3,8 @@
 
 const hooks = require('node:async_hooks');
 const { Socket } = require('node:net');
-const { PAUSES_MS, contexts, currentContext, runIn, runningResource, watched } = require('./contexts.cjs');
+const { contexts, currentContext, runIn, runningResource, watched } = require('./contexts.cjs');
 const { nodePort } = require('./environment.cjs');
-const { runningRace, watchRaces } = require('./races.cjs');
 
 /** The resources whose callbacks are caused from outside, such as a server's. They belong to no work. */
 const PASSIVE = /^(?:\w+SERVERWRAP|SIGNALWRAP|UDPWRAP|FSEVENTWRAP|STATWATCHER)$/;
@@ -23,6 +22,10 @@ const OPERATIONS = {
   PIPECONNECTWRAP: 'new connections',
 };
 
+/** The blocking commands of Redis's protocol, and how much of a write is searched for one. */
+const BLOCKING_REDIS = /^\*\d+\r\n\$\d+\r\n(?:B(?:[LRZ]M?POP\w*|LMOVE)|XREAD(?:GROUP)?\r\n.*\nBLOCK)\r\n/is;
+const COMMAND_LENGTH = 300;
+
 /** @type {WeakSet<object>} the sockets that were written to while another work may have waited for an answer */
 const sharedSockets = new WeakSet();
 
@@ -35,14 +38,11 @@ function notePromise(promise, parent) {
   const running = currentContext();
   if (!running) return;
   const { work, pausedMs } = running;
-  const race = runningRace() ?? running.race;
   /** @type {import('./contexts.cjs').Context} */
-  const context = { work, kind: 'promise', pausedMs, parent: parent && contexts.get(parent), race };
+  const context = { work, kind: 'promise', pausedMs, parent: parent && contexts.get(parent) };
   contexts.set(promise, context);
-  if (race) race.result ??= context; // a race first makes the promise that it returns
   if (parent) work.continuations.add(context);
-  else if (pausedMs <= PAUSES_MS) work.sleeps?.notePromise(context);
-  if (pausedMs <= PAUSES_MS) work.lastActiveAt = performance.now();
+  if (pausedMs <= work.pausesMs) work.lastActiveAt = performance.now();
 }
 
 /**
@@ -52,7 +52,6 @@ function notePromise(promise, parent) {
 function noteSettled(promise) {
   const context = contexts.get(promise);
   if (!context) return;
-  context.settled = true;
   context.work.continuations.delete(context);
   context.parent = undefined; // or a promise that the program keeps would keep the contexts of all its parents alive
   // What awaits a sleep has paused for as long as the sleep's timer. The callbacks of a socket pass nothing on, since
@@ -75,6 +74,7 @@ function noteResource(_id, type, _trigger, resource) {
   const running = currentContext();
   if (!running || PASSIVE.test(type)) return;
   const { work } = running;
+  work.onResource(type, resource);
   if (type === 'Timeout') {
     const pausedMs = resource._repeat ? Infinity : running.pausedMs + resource._idleTimeout;
     contexts.set(resource, { work, kind: 'timer', pausedMs });
@@ -82,9 +82,8 @@ function noteResource(_id, type, _trigger, resource) {
   }
   const isInput = type !== 'Immediate' && !NO_OPERATIONS.test(type);
   contexts.set(resource, { work, kind: isInput ? 'input' : 'other', pausedMs: running.pausedMs });
-  if (running.pausedMs > PAUSES_MS || NO_OPERATIONS.test(type)) return;
+  if (running.pausedMs > work.pausesMs || NO_OPERATIONS.test(type)) return;
   work.lastActiveAt = performance.now();
-  work.sleeps?.noteResource(type);
   if (type === 'Immediate') {
     work.operations.set(resource, { what: type, askedAt: -Infinity });
   } else if (type in OPERATIONS || !(type in NODE_TYPES)) {
@@ -106,9 +105,9 @@ function noteCallback() {
   work.operations.delete(resource);
   work.continuations.delete(context);
   work.onCallback();
-  const wasInForeground = context.pausedMs <= PAUSES_MS;
+  const wasInForeground = context.pausedMs <= work.pausesMs;
   context.pausedMs = Math.max(context.pausedMs, context.parent?.pausedMs ?? 0);
-  if (context.pausedMs > PAUSES_MS) {
+  if (context.pausedMs > work.pausesMs) {
     work.hasGoneIntoBackground ||= wasInForeground; // and not the code of an interval, which nothing awaits
   } else if (context.kind === 'promise' || context.kind === 'input') {
     work.lastActiveAt = performance.now();
@@ -117,15 +116,24 @@ function noteCallback() {
 }
 
 /**
+ * Reports whether a write asks a server to answer only when something happens, as the reader of a queue does.
+ * @param {unknown} data
+ */
+function isBlockingRead(data) {
+  if (Buffer.isBuffer(data) && data.includes('maxAwaitTimeMS')) return true; // of MongoDB
+  if (typeof data === 'string') return BLOCKING_REDIS.test(data.slice(0, COMMAND_LENGTH));
+  return Buffer.isBuffer(data) && BLOCKING_REDIS.test(data.toString('latin1', 0, COMMAND_LENGTH));
+}
+
+/**
  * Returns the operation that waits for the answer to a write. The pipe to a child process gets its answer through
- * another pipe, and MongoDB's monitor asks its server to answer only after ten seconds.
+ * another pipe.
  * @param {Socket} socket
  * @param {unknown} data
  * @returns {import('./contexts.cjs').Operation}
  */
 function awaitAnswer(socket, data) {
-  const isMonitor = Buffer.isBuffer(data) && data.includes('maxAwaitTimeMS');
-  const isQuery = socket.readable && !isMonitor;
+  const isQuery = socket.readable && !isBlockingRead(data);
   const what = socket.remotePort ? `answers from port ${socket.remotePort}` : 'answers on a socket';
   return { what, askedAt: isQuery ? performance.now() : -Infinity };
 }
@@ -149,7 +157,7 @@ function noteWrite(socket, data) {
   }
   const { work, pausedMs } = running;
   contexts.set(handle, { work, kind: 'input', pausedMs });
-  if (pausedMs > PAUSES_MS || work.operations.has(handle)) return;
+  if (pausedMs > work.pausesMs || work.operations.has(handle)) return;
   work.lastActiveAt = performance.now();
   const operation = awaitAnswer(socket, data);
   work.operations.set(handle, operation);
@@ -161,7 +169,6 @@ function addHooks() {
   const { promiseHooks } = require('node:v8');
   const stopPromises = promiseHooks.createHook({ init: notePromise, settled: noteSettled });
   const resources = hooks.createHook({ init: noteResource, before: noteCallback }).enable();
-  const stopWatchingRaces = watchRaces();
   const sockets = /** @type {any} */ (Socket.prototype);
   const write = sockets.write;
   /** @this {Socket} */
@@ -179,7 +186,6 @@ function addHooks() {
     if (process.dlopen === dlopenOutside) process.dlopen = dlopen;
     stopPromises();
     resources.disable();
-    stopWatchingRaces();
     if (sockets.write === watchedWrite) sockets.write = write; // unless a package has wrapped it meanwhile
   };
 }

@@ -177,18 +177,20 @@ function joinStart(code) {
  * @param {object} options
  * @param {number} options.timeoutMs
  * @param {() => boolean} options.isListening reports whether a ready listener hasn't returned
+ * @param {() => boolean} options.isGivenUp reports whether the node has ceased to wait
  * @param {() => void} options.onBusy is called first, unless the program has loaded already
  * @param {(reasons: Map<string, number>, limit: string) => void} loaded gets the milliseconds for each reason, and the
  *   limit that has ended the wait, or ''
  */
-function whenLoaded({ timeoutMs, isListening, onBusy }, loaded) {
+function whenLoaded({ timeoutMs, isListening, isGivenUp, onBusy }, loaded) {
   const awaited = (start ??= new Start());
   const deadline = performance.now() + timeoutMs;
   const wait = new Wait();
   awaited.waiters++;
   const check = (first = false) => {
     const isLoading = wait.goesOn(awaited, isListening());
-    if (isLoading && performance.now() < deadline) {
+    const hasTimeLeft = performance.now() < deadline;
+    if (isLoading && hasTimeLeft && !isGivenUp()) {
       if (first) onBusy();
       // Timers run before input is read. After a blocked event loop, a check in the timer itself would mistake the
       // unread input for silence. setImmediate runs after the input.
@@ -197,7 +199,7 @@ function whenLoaded({ timeoutMs, isListening, onBusy }, loaded) {
     }
     awaited.waiters--;
     awaited.stopUnlessAwaited();
-    if (isLoading) loaded(wait.reasons, 'the setting worker_load_timeout');
+    if (isLoading) loaded(wait.reasons, hasTimeLeft ? 'new chat or a voice join' : 'the setting worker_load_timeout');
     else loaded(wait.reasons, wait.hasTimedOut ? 'the limit of 5 s for work that no ready listener awaits' : '');
   };
   outsideWork(() => setImmediate(check, true));

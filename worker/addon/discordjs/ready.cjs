@@ -55,6 +55,8 @@ function logWait(reasons, limit) {
 
 /** The start of one client. */
 class Readiness {
+  /** The node has sent an event to run since the last login. */
+  hasRunEvent = false;
   #client;
   #timeoutMs;
   /** The owner hasn't switched the wait for the program's loading off. */
@@ -111,6 +113,7 @@ class Readiness {
   /** Is called when the program has destroyed the client, which may then log in again. */
   loggedOut() {
     this.#logouts++;
+    this.hasRunEvent = false;
     // discord.js emits `ready` only after its first login, so later logins are noticed by `shardReady`.
     this.#client.on('shardReady', (/** @type {number} */ id) => this.#reportLoading([id]));
   }
@@ -180,6 +183,7 @@ class Readiness {
     const options = {
       timeoutMs: this.#timeoutMs,
       isListening: () => Boolean(this.#listeners?.open),
+      isGivenUp: () => this.#eventsWait && this.hasRunEvent,
       onBusy: () => logouts === this.#logouts && onBusy(),
     };
     whenLoaded(options, (reasons, limit) => {

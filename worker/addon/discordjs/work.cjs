@@ -48,22 +48,18 @@ class Work extends WorkState {
     }
   }
 
+  /** Reports whether the work waits for an answer, or for a short timer of the program. */
+  hasOperations() {
+    return [...this.pending()].some(({ what, askedAt }) => askedAt > -Infinity || what === 'Immediate');
+  }
+
   /**
    * Reports whether nothing is left of the work. It is always false in Bun, where that can't be seen. A child process
    * or a thread counts only if something awaits it, since it may go on for long, as one that plays a song does.
    */
   isIdle() {
-    if (!CAN_WATCH) return false;
-    for (const { what, askedAt } of this.pending()) {
-      if (askedAt > -Infinity || what === 'Immediate') return false;
-    }
-    if (this.awaitsEvent) return true; // which of the continuations waits for that event isn't known
-    for (const continuation of this.continuations) {
-      // The loser of a race may never settle, as when it waits for a timeout that has been cleared.
-      if (continuation.race?.result?.settled) continue;
-      if (!this.sleeps?.explains(continuation)) return false;
-    }
-    return true;
+    // If the work waits for an event, it isn't known which of the continuations does.
+    return CAN_WATCH && !this.hasOperations() && (this.continuations.size === 0 || this.awaitsEvent);
   }
 
   /** Reports whether some of the work waits for an event or for a long timer, and so may never end. */
@@ -105,7 +101,7 @@ function outsideWork(code) {
  */
 function asRequest(request) {
   const context = currentContext();
-  if (!context || context.pausedMs > PAUSES_MS) return request();
+  if (!context || context.pausedMs > context.work.pausesMs) return request();
   const { work } = context;
   const promise = outsideWork(request);
   work.operations.set(promise, { what: 'requests to Discord', askedAt: Infinity });
@@ -124,11 +120,11 @@ function asRequest(request) {
  */
 function notePause(timer, ms, file) {
   const context = currentContext();
-  if (!context || context.pausedMs > PAUSES_MS) return;
+  if (!context || context.pausedMs > context.work.pausesMs) return;
   const { work } = context;
   if (context.pausedMs + (Number(ms) || 0) > PAUSES_MS) {
     work.longTimers.add(timer);
-    work.sleeps?.noteLongTimer(timer, Number(ms));
+    work.onLongTimer(timer, Number(ms));
   } else {
     work.operations.set(timer, { what: `a timer in ${file}`, askedAt: Infinity });
   }
@@ -140,4 +136,4 @@ function noteWaitForEvent() {
   if (work) work.awaitsEvent = true;
 }
 
-module.exports = { Work, asRequest, noteWaitForEvent, notePause, outsideWork };
+module.exports = { Work, asRequest, isLive, noteWaitForEvent, notePause, outsideWork };

@@ -32,6 +32,24 @@ const DRIVER = `
     for (let i = 0; i < steps; i++) await exports.query(20);
     done();
   };
+  exports.transaction = async (work) => {
+    const aborted = new Promise(() => {}).then(() => {});
+    const limit = setTimeout(() => {}, 5000);
+    await Promise.race([exports.query(1), aborted]);
+    await work();
+    clearTimeout(limit);
+  };
+  exports.stream = (parts, apartMs) => new Promise((resolve) => {
+    callbacks.push(...Array(parts - 1).fill(() => {}), resolve);
+    socket.write(Array.from({ length: parts }, (_, i) => i * apartMs + '\\n').join(''));
+  });
+  exports.block = (command) => {
+    const words = command.split(' ');
+    const silent = require('node:net').createServer().listen(0, '127.0.0.1', () => {
+      const request = ['*' + words.length, ...words.flatMap((word) => ['$' + word.length, word]), ''].join('\\r\\n');
+      require('node:net').connect(silent.address().port, '127.0.0.1').write(request);
+    });
+  };
   exports.tell = (text) => require('node:net').connect(PORT, '127.0.0.1').write(text);
   exports.later = (ms, callback) => { setTimeout(callback, ms); };
   exports.watch = async function* () { await new Promise(() => {}); };

@@ -189,6 +189,8 @@ const NOT_LOADING = {
     "MongoDB's monitor": `ready(() => {
       setImmediate(function monitor() { db.tell(Buffer.from('maxAwaitTimeMS')); db.later(1000, monitor); });
     })`,
+    "a queue's read from Redis": `ready(() => { db.block('bzpopmin jobs 5'); })`,
+    "a stream's read from Redis": `db.block('XREADGROUP GROUP a b BLOCK 0 STREAMS jobs >')`,
     "a loop in a package's listener": `ready(db.listener(() => loop(60_000)))`,
     'an interval': `ready(async () => { await db.query(1); setInterval(() => db.query(50).then(() => {}), 40); })`,
     'an awaited interval': `ready(async () => { for await (const _ of promises.setInterval(100)) await db.query(1); })`,
@@ -295,6 +297,13 @@ test('the bound ends a load that never does', async (t) => {
   const node = await run(t, 'ready(() => load(600_000))', { load_timeout_ms: 1500 });
   assert.match(await logOfWait(node), /the setting worker_load_timeout has ended the wait$/);
   assert.deepEqual(readies(node).map((m) => m.busy), [true, false]);
+});
+
+test('the log says that the node has ended the wait', async (t) => {
+  const node = await run(t, `ready(async () => { await sleep(1500); console.log('slept'); await load(600_000); })`);
+  await node.printed('slept');
+  node.event('run', 2, 'MESSAGE_CREATE', message(2, ''));
+  assert.match(await logOfWait(node), /new chat or a voice join has ended the wait$/);
 });
 
 for (const code of ['ready(() => { load(1000); })', 'loaded()']) {

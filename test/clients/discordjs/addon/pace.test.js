@@ -14,6 +14,7 @@ const WORKING = {
     const late = new Promise((resolve) => setTimeout(resolve, 1100));
     Promise.race((function* () { yield 1; yield (async () => { await late; saved(); })(); })());
   }`,
+  'an answer that comes in parts': `() => { db.stream(3, 50).then(saved); }`,
   'a request': `(m) => { m.reply('a').then(saved); }`,
   'a query after a sleep of seconds': `() => { sleep(2100).then(() => db.query(20)).then(saved); }`,
   'a query before a long sleep': `async () => { await db.query(20); saved(); sleep(60_000).then(saved); }`,
@@ -58,12 +59,16 @@ const IGNORING = {
     const player = require('node:child_process').spawn('cat');
     player.stdin.write('music');
   }`,
+  'a cooldown': `() => { setTimeout(() => {}, 3000); }`,
   'a reminder': `() => { setTimeout(() => {}, 60_000); }`,
   'a cleared timer': `() => { clearTimeout(setTimeout(() => {}, 500)); }`,
   'a line of output': `() => console.log('seen')`,
 };
-/** Listeners that end up asleep. */
+/** Listeners that end up asleep, or leave a promise that never settles. */
 const SLEEPING = {
+  'a transaction': `async () => { await db.transaction(() => db.query(1)); }`,
+  'an unawaited transaction': `() => { db.transaction(() => db.query(1)); }`,
+  'a transaction before a sleep': `async () => { await db.transaction(() => db.query(1)); await sleep(60_000); }`,
   'an awaited sleep': `async (m) => { await m.reply('a'); await db.query(1); await sleep(60_000); }`,
   'an unawaited sleep': `() => { (async () => { await sleep(60_000); })().catch(saved); }`,
   'a returned sleep': `async () => { await (async () => sleep(60_000))(); }`,
@@ -75,10 +80,10 @@ const SLEEPING = {
 };
 
 /** Runs a program whose messages name their listener. `saved` uses the link, which keeps its order with `idle`. */
-async function run(t, listeners, beforeLibrary = '') {
+async function run(t, listeners) {
   const table = Object.entries(listeners).map(([name, code]) => `${JSON.stringify(name)}: ${code}`);
   const node = await FakeNode.run(t, {
-    'bot.js': `${beforeLibrary} ${CLIENT} ${HELPERS}
+    'bot.js': `${CLIENT} ${HELPERS}
       const link = require(Object.keys(require.cache).find((file) => file.endsWith('/discordjs/link.cjs')));
       const saved = () => link.send({ op: 'saved' });
       const listeners = { ${table.join(',\n')} };
@@ -123,7 +128,7 @@ test('an event that is ignored is idle at once', async (t) => {
   }
 });
 
-test('a long sleep is no work, awaited or not', async (t) => {
+test('a long sleep is no work, and neither is a wait that nothing can end', async (t) => {
   const node = await run(t, SLEEPING);
   for (const name of Object.keys(SLEEPING)) {
     await t.test(name, async () => {
@@ -133,12 +138,6 @@ test('a long sleep is no work, awaited or not', async (t) => {
       await node.until(() => node.idle.includes(n));
     });
   }
-});
-
-test("a package's Promise is left alone", async (t) => {
-  const replacePromise = 'globalThis.Promise = class extends Promise { static any(value) { return value; } };';
-  const node = await run(t, { any: '() => { if (Promise.any(7) === 7) saved(); }' }, replacePromise);
-  assert.deepEqual(await pace(node, 'any', (sent) => sent.includes('idle')), ['saved', 'idle']);
 });
 
 test('only a paced event is reported, also a held one', async (t) => {

@@ -50,6 +50,19 @@ async def request():
     kept.append(asyncio.create_task(bot.get_channel(20).send("answer")))
 
 
+class LimitedRoute(discord.http.Route):
+    """Has a request start a task that lasts until a rate limit resets, as nextcord's requests do."""
+
+    def __getattribute__(self, name):
+        if name == "method":
+            kept.append(asyncio.create_task(long_sleep()))
+        return super().__getattribute__(name)
+
+
+async def limited_request():
+    await bot.http.request(LimitedRoute("POST", "/channels/20/messages"), json={"content": "answer"})
+
+
 async def executor():
     bot.loop.run_in_executor(None, released.wait)
 

@@ -413,6 +413,11 @@ async def subscription():
         pass
 
 
+@on_ready
+async def queue_in_redis():
+    await driver.block(b"BLPOP jobs 0")
+
+
 @at_login
 async def change_stream():
     async for _ in driver.ChangeStream():
@@ -462,6 +467,8 @@ async def endless_query():
 
 async def on_message(message):
     say("loaded" if bot.loaded else "not loaded")
+    if message.content == "stay":
+        return
     bot.logs_in_again = message.content == "again"
     bot.closing = asyncio.current_task()
     await bot.close()

@@ -24,6 +24,7 @@ NOT_LOADING = {
         "nothing", "slow_loop", "until_closed", "while_running", "timer_for_the_log", "cancelled_timer",
         "sleep_past_the_bound", "later_runs_of_a_loop", "loop_between_runs", "loop_at_a_time_of_day", "reminders",
         "wait_for", "view", "events_and_queues", "installed_listener_that_waits", "server", "monitor_of_a_driver",
+        "queue_in_redis",
         *(["task_group"] if sys.version_info >= (3, 11) else []),
     ),
     # Pauses count for two seconds in all.
@@ -80,6 +81,15 @@ class Loading(WithNode):
         await self.reports(op="ready", shards=[0])
         await self.first_event_sees("not loaded")
         self.assertIn("the setting worker_load_timeout has ended the wait", self.stderr())
+
+    async def test_the_first_event_ends_the_wait(self):
+        await self.launch_bots()
+        self.begin("endless_query")
+        await self.reports(op="ready", shards=[0], busy=True)
+        await self.say(1, "stay")
+        await self.prints("not loaded")
+        while (await soon(self.node.messages.get()))["op"] != "ready":
+            pass
 
     async def test_a_standby_loads_when_it_is_active(self):
         cases = {"ready_listener": "loaded", "first_run_of_a_loop": "loaded", "nothing": "not loaded"}

@@ -11,7 +11,7 @@ import os
 from types import FrameType
 from typing import Any, Callable, Iterator, NamedTuple
 
-from . import stacks, timers
+from . import blocking, stacks, timers
 
 # The Discord library's coroutines that wait for the gateway, and the modules of its clients in which they count. The
 # connect of a voice client doesn't count: it is work, and the node answers it while the program loads.
@@ -45,7 +45,7 @@ def operations_of(task: Any, is_passive: Callable[[Any], bool], waiters: tuple[A
     place = _place(frames)
     if (not frames) or (task._fut_waiter is None) or task._fut_waiter.done():
         yield Operation(f"work in {place}")
-    elif any(map(_awaits_client_or_user, called)):
+    elif any(map(_awaits_client_or_user, called)) or blocking.is_blocking_read(frames[-1]):
         return
     elif any(map(stacks.in_discord_library, in_libraries[:1])):
         yield Operation("requests to Discord")

@@ -9,6 +9,7 @@ outlives its event. So once it waits for more work, the program's own tasks no l
 from __future__ import annotations
 
 import asyncio
+from contextvars import ContextVar
 from functools import partial, wraps
 from typing import Any
 
@@ -25,9 +26,12 @@ BACKGROUND = (*VIEW_TIMEOUTS, "Loop._loop", "poll_voice_ws", "._poll_ws")
 # the first by follow_listeners, and the second as a part of a request of aiohttp.
 _FOLLOWED = frozenset(("Client._run_event", "ClientRequest.write_bytes"))
 
-
 # The packages whose tasks run the program's commands, views and forms.
 _LIBRARIES = ("discord", "disnake", "nextcord")
+
+# Is set inside of a request to Discord. The request itself keeps its event open. What the library starts or awaits for
+# it is the library's own business, such as a task that sleeps until a rate limit resets.
+_in_request: ContextVar[bool] = ContextVar("botnode_in_request", default=False)
 
 
 def watch_queues() -> None:
@@ -49,7 +53,7 @@ def watch_queues() -> None:
 def _release_own_tasks() -> None:
     """Lets the current event finish without the program's own tasks, if the caller is one of them."""
     event = own_event()
-    if event is None or not event.own_tasks or asyncio.current_task() not in event.own_tasks:
+    if event is None or not event.own_tasks or asyncio.current_task() not in event.own_tasks or _in_request.get():
         return
     tasks = event.own_tasks
     event.own_tasks = None
@@ -82,9 +86,12 @@ def follow_requests(sender: Any) -> None:
             return await send(*args, **kwargs)
         event.requests += 1
         event.enter()
+        outer = _in_request.get()
+        _in_request.set(True)
         try:
             return await send(*args, **kwargs)
         finally:
+            _in_request.set(outer)  # a reset would fail if the garbage collector closes this coroutine
             event.requests -= 1
             event.exit()
 
@@ -152,7 +159,7 @@ class _TaskFactory:
         context = options.get("context")
         event = current.get() if context is None else context.get(current)
         name = getattr(coro, "__qualname__", "")
-        if (event is None) or (name in _FOLLOWED):
+        if (event is None) or (name in _FOLLOWED) or _in_request.get():
             return self._create(loop, coro, options)
         if name.endswith(BACKGROUND):
             with detached():

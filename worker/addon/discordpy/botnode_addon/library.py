@@ -11,7 +11,7 @@ import importlib
 import weakref
 from typing import Any
 
-from . import background, caught, names, program, ready, redirect, reruns, schedulers, timers, voice, waits
+from . import background, blocking, caught, names, program, ready, redirect, reruns, schedulers, timers, voice, waits
 from .connection import Connection
 from .deploy import Deploy
 from .environment import IS_EXEC, KEY, URL
@@ -162,6 +162,7 @@ def _follow_events(package: Any, link: Link, can_pause: bool) -> None:
     around(package.Client, "login")(login)
     follow_listeners(package.Client)
     watch_queues()
+    blocking.watch()
     # Requests are followed here and not in aiohttp, so that one counts while it still waits in the library's queue.
     follow_requests(package.http.HTTPClient)
     follow_requests(package.webhook.async_.AsyncWebhookAdapter)

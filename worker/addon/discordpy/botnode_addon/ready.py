@@ -65,6 +65,7 @@ class Ready:
     def report(self) -> None:
         """Is called when the library is ready, and again when a standby has made the calls that it had put off."""
         self.cancel()
+        self._tracker.has_run_event = False
         self._reporting = asyncio.create_task(self._report(self._client()))
 
     def cancel(self) -> None:
@@ -95,7 +96,7 @@ class Ready:
         reasons: dict[str, float] = {}  # how long the wait has lasted for each
         quiet_turns = 0
         await sleep(0)  # most listeners end in their first step
-        while (quiet_turns < QUIET_TURNS) and (time.monotonic() < deadline):
+        while (quiet_turns < QUIET_TURNS) and (time.monotonic() < deadline) and not self._is_given_up():
             began = time.monotonic()
             cpu_before = time.thread_time()
             reason = loading.waits_for(client)
@@ -110,8 +111,14 @@ class Ready:
             await sleep(max(LOAD_POLL, cpu_used * PROGRAM_SHARE))
             reasons[reason] = reasons.get(reason, 0) + time.monotonic() - began
         limit = "the limit of 5 s for work that no ready listener awaits" if loading.has_lost_patience else ""
+        if quiet_turns < QUIET_TURNS:
+            limit = "new chat or a voice join" if time.monotonic() < deadline else "the setting worker_load_timeout"
         if self._link.load_timeout:
-            _log_wait(reasons, "the setting worker_load_timeout" if quiet_turns < QUIET_TURNS else limit)
+            _log_wait(reasons, limit)
+
+    def _is_given_up(self) -> bool:
+        """Reports whether the node has ceased to wait for the loading."""
+        return bool(self._link.load_timeout) and self._tracker.has_run_event
 
     def _send(self, **state: bool) -> None:
         if not self._tracker.stopped:

@@ -53,3 +53,12 @@ async def wait_on_ready():
 
 async def join_voice(protocol, **options):
     await query(0.3)
+
+
+async def block(command):
+    """Sends a command of Redis to a server that never answers."""
+    server = await asyncio.start_server(lambda *connection: monitors.append(connection), "127.0.0.1", 0)
+    reader, writer = await asyncio.open_connection(*server.sockets[0].getsockname())
+    words = command.split()
+    writer.writelines([b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(word), word) for word in words)])
+    await reader.readline()
