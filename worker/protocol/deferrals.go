@@ -37,8 +37,8 @@ const (
 	withdrawAgainAfter = 5 * time.Second
 	// withdrawAfter is how long a deferral stays after the worker has finished its event without an answer.
 	withdrawAfter = 5 * time.Second
-	// runnersLead is how much longer a node waits that hasn't run the event. So the node that withdraws a deferral knows
-	// whether the event has run at all.
+	// runnersLead is how much longer a node waits that hasn't run the event. So the node that withdraws a deferral
+	// knows whether the event has run at all.
 	runnersLead = 2 * sweepEvery
 	// withdrawClientAfter is withdrawAfter for a proxy client. Nothing tells when a client is done.
 	withdrawClientAfter = time.Minute
@@ -203,7 +203,7 @@ func recordMadeBy(call *Call) (r deferral.Record) {
 // ownRev is the Rev that this host has just given the record, or 0.
 func (d deferrer) followRecord(in *Interaction, r deferral.Record, age time.Duration, ownRev uint64) bool {
 	hasDeferral := r.Type != 0
-	// Users can't see the deferral of a click, so it needs a withdrawal only to tell them that the worker has skipped it.
+	// Users can't see the deferral of a click, so it needs a withdrawal only if the worker has skipped the click.
 	isClick := r.Type == deferral.DeferredUpdate && in.Kind != origin.Modal
 	// Without a deferral, a worker's answer needs no record: the other nodes learn of it from the worker's progress.
 	othersNeedRecord := hasDeferral || d.list.defersForClients

@@ -92,22 +92,24 @@ func TestWhichEventsFromAfterTheLoginRun(t *testing.T) {
 		earlier, events []string // the process before has run the earlier ones
 		want            string
 	}{
-		"chat":                   {nil, []string{memberChats, memberChats}, "run run"},
-		"changes":                {nil, []string{memberChanges, memberChanges}, "run run"},
-		"on and off":             {nil, []string{reacts, unreacts}, "mute mute"},
-		"off and on":             {nil, []string{unreacts, reacts}, "run run"},
-		"on, off and on":         {nil, []string{reacts, unreacts, reacts}, "mute mute run"},
-		"off, on and off":        {nil, []string{unreacts, reacts, unreacts}, "run mute mute"},
-		"all off, and on":        {nil, []string{reacts, removesAll, reacts}, "mute run run"},
-		"off, and gone":          {nil, []string{unreacts, memberLeaves}, "run run"},
-		"a short visit":          {nil, []string{memberJoins, memberChanges, memberLeaves}, "mute mute mute"},
-		"a return":               {nil, []string{memberLeaves, memberJoins}, "run run"},
-		"a deleted message":      {nil, []string{writes, edits, deletes}, "mute mute mute"},
-		"the bot's own message":  {nil, []string{botWrites, deletes}, "mute run"},
-		"a short call":           {nil, []string{entersVoice, movesInVoice, leavesVoice}, "mute mute mute"},
-		"a second call":          {nil, []string{entersVoice, leavesVoice, entersVoice}, "mute mute run"},
-		"a join and a move":      {nil, []string{entersVoice, movesInVoice}, "run run"},
-		"the end of a long call": {[]string{entersVoice}, []string{movesInVoice, leavesVoice, memberLeaves}, "run run run"},
+		"chat":                  {nil, []string{memberChats, memberChats}, "run run"},
+		"changes":               {nil, []string{memberChanges, memberChanges}, "run run"},
+		"on and off":            {nil, []string{reacts, unreacts}, "mute mute"},
+		"off and on":            {nil, []string{unreacts, reacts}, "run run"},
+		"on, off and on":        {nil, []string{reacts, unreacts, reacts}, "mute mute run"},
+		"off, on and off":       {nil, []string{unreacts, reacts, unreacts}, "run mute mute"},
+		"all off, and on":       {nil, []string{reacts, removesAll, reacts}, "mute run run"},
+		"off, and gone":         {nil, []string{unreacts, memberLeaves}, "run run"},
+		"a short visit":         {nil, []string{memberJoins, memberChanges, memberLeaves}, "mute mute mute"},
+		"a return":              {nil, []string{memberLeaves, memberJoins}, "run run"},
+		"a deleted message":     {nil, []string{writes, edits, deletes}, "mute mute mute"},
+		"the bot's own message": {nil, []string{botWrites, deletes}, "mute run"},
+		"a short call":          {nil, []string{entersVoice, movesInVoice, leavesVoice}, "mute mute mute"},
+		"a second call":         {nil, []string{entersVoice, leavesVoice, entersVoice}, "mute mute run"},
+		"a join and a move":     {nil, []string{entersVoice, movesInVoice}, "run run"},
+		"the end of a long call": {
+			[]string{entersVoice}, []string{movesInVoice, leavesVoice, memberLeaves}, "run run run",
+		},
 	} {
 		for _, replay := range []string{link.ReplayCurrent, link.ReplayNone} {
 			r := newRigWith(link.Settings{Replay: replay, Pace: true, LoadTimeoutMS: 30_000})

@@ -10,8 +10,8 @@ import (
 const (
 	// longestWork is how long an event counts as having work left. It may itself be waiting for a later event.
 	longestWork = 5 * time.Second
-	// The clock runs at real speed while one event has work left, since a bot with two has commands that overlap anyway.
-	// But chat may run beside a command that never meets another. So beside one event that has worked for briefWork, the
+	// The clock runs at real speed while one event has work left. A bot with two has commands that overlap anyway. But
+	// chat may run beside a command that never meets another. So beside one event that has worked for briefWork, the
 	// clock keeps real speed with up to fewWorking in all.
 	briefWork  = 250 * time.Millisecond
 	fewWorking = 3
