@@ -123,8 +123,8 @@ func commandTables(b *strings.Builder, root *cobra.Command) {
 		"\n### JSON output\n\n`--json` doesn't change the exit code.\n\n" +
 		"`doctor --json` prints `ok` and a list of `checks`, each with `name`, `ok`, `message` and, if it failed, " +
 		"a `hint`. The name is a [problem's code](errors.md), or one of `reachable`, `version`, `ready`, `worker`, " +
-		"`backup`, `state`, `clock`, `fsync`, `log_store`, `tcp`, `udp`, `disk`, `lag` and `certificate`; it may repeat. " +
-		"Problems and the last five checks are listed only when they fail. " +
+		"`backup`, `state`, `clock`, `fsync`, `log_store`, `join`, `tcp`, `udp`, `disk`, `lag` and `certificate`; it may repeat. " +
+		"Problems and the last six checks are listed only when they fail. " +
 		"If the checks couldn't finish, `error` says why. " +
 		"`doctor discord --json` has the same form, with [its own names](real-discord.md#what-it-checks); " +
 		"a check that wasn't made has `skipped`.\n\n" +

@@ -266,3 +266,26 @@ func TestNobodyElseReadsTheState(t *testing.T) {
 		must(t, err)
 	})
 }
+
+// TestLeaderReplacesItsDamagedSnapshot: nothing has been written since the snapshot, which a returning follower needs.
+func TestLeaderReplacesItsDamagedSnapshot(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		c := newCluster(t, 3, onDisk(simtest.Dir(t), nil))
+		leader, away := c.Leader(), c.Follower()
+		c.Kill(away, true)
+		index := c.commit("a 1")
+		must(t, leader.Purge(t.Context()))
+		files, err := filepath.Glob(filepath.Join(leader.opts.Dir, "snapshots", "*", "state.bin"))
+		must(t, err)
+		b, err := os.ReadFile(files[0])
+		must(t, err)
+		b[len(b)/2] ^= 1
+		must(t, os.WriteFile(files[0], b, 0o600))
+		c.Restart(away)
+		c.WaitApplied(index)
+		c.EnsureSame()
+		if last := leader.LastIndex(); last != index {
+			t.Errorf("the log has grown from %d to %d", index, last)
+		}
+	})
+}

@@ -251,8 +251,8 @@ func restoreGuards() []guard {
 		{
 			name: "diverged/mark", protects: "A node that has stopped for its state can't be started on it again.",
 			file: "membership/identity.go",
-			cut:  "if rec.Diverged != \"\" {",
-			with: "if rec.Diverged == id {",
+			cut:  "if rec.Diverged != \"\" &&",
+			with: "if rec.Diverged == id &&",
 			test: "TestADirectoryThatDivergedStaysShut",
 		},
 	}
