@@ -77,10 +77,10 @@ func (s *Server) JoinVoice(guildID, user ID) error {
 	})
 }
 
-// MoveVoice has a member join a certain voice channel, or move there.
+// MoveVoice has a member join a certain voice channel, or move there. With the channel 0 the member leaves voice.
 func (s *Server) MoveVoice(guildID, user, channel ID) error {
 	return s.changeMember(guildID, user, func(g *guild) error {
-		if g.channels.rows[channel] == nil {
+		if channel != 0 && g.channels.rows[channel] == nil {
 			return ErrUnknown
 		}
 		s.changes.putVoice(g, user, channel, voiceSession(user), false, false)

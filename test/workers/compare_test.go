@@ -3,6 +3,7 @@
 package workers
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"slices"
@@ -33,8 +34,8 @@ func TestNoWorseThanAPlainSupervisor(t *testing.T) {
 	useRateLimits(t)
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		t.Parallel()
-		line := strings.Replace(strings.Join(command, " "), "bot.", "kinds.", 1)
 		for _, k := range botKinds {
+			line := strings.Join(withProgram(command, cmp.Or(k.program, "kinds")), " ")
 			for i, how := range k.stops {
 				if !testing.Short() || i == 0 && !k.long {
 					t.Run(k.title()+"/"+how, func(t *testing.T) { compareHarm(t, k, line, how) })

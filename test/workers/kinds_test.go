@@ -29,7 +29,7 @@ type kind struct {
 	reruns bool
 	// onTrial has botnode run the bot as a release that has just been deployed.
 	onTrial bool
-	// program is the bot that underBoth runs in place of "starts".
+	// program is the bot that runs in place of "kinds", or of "starts" in underBoth.
 	program string
 }
 
@@ -37,13 +37,18 @@ var (
 	deployFirst = []string{byDeploy, byKill, byCtrlC}
 	killFirst   = []string{byKill, byDeploy, byCtrlC}
 	onlyDeploy  = []string{byDeploy}
+	onlyKill    = []string{byKill}
 	planned     = []string{byDeploy, byCtrlC}
 	crashes     = []string{byNodeLoss, byKill}
 	itself      = []string{byItself}
 	exits       = []string{"!restart", "!logout"}
 )
 
-var neverReruns = []string{"--worker-reruns=never"}
+var (
+	neverReruns = []string{"--worker-reruns=never"}
+	noReplay    = []string{"--worker-replay=none"}
+	noDeferrals = []string{"--worker-defer=false"}
+)
 
 const wrongRows = "rows that are marked, and not sent once"
 
@@ -79,6 +84,16 @@ var botKinds = []kind{
 	{name: "tickets", stops: []string{byKill, byNodeLoss, byDeploy}, harm: closeTicket, counts: reopenedTickets},
 	{name: "tickets", reruns: true, stops: []string{byKill}, harm: closeTicket, counts: reopenedTickets, long: true},
 
+	// The events that are sent after the new process's login.
+	catchUpKind("slow-ready", onlyKill, chatDuringTheLoad, "messages that the bot has left alone"),
+	catchUpKind("slow-ready-without-replay", onlyKill, chatDuringTheLoad, "messages left alone", noReplay...),
+	catchUpKind("slow-chat", onlyDeploy, askAllTheTime, "questions that were dropped or late"),
+	catchUpKind("transactions", onlyKill, payDuringARestart, "late commands"),
+	catchUpKind("stars", onlyKill, takeBackBehindABacklog, "halves of a pair"),
+	catchUpKind("job-queue", onlyKill, restartAndAsk, "late commands"),
+	catchUpKind("limit-timer", onlyKill, killAfterAClick, "false reports of an interruption"),
+	catchUpKind("expired", onlyKill, expireInAnOutage, "interactions that aren't listed once", noDeferrals...),
+
 	// With reruns, a listener that waits for a user, or has ended the process, still runs only once.
 	{name: "bet", reruns: true, stops: killFirst, harm: bet, counts: "charges", long: true},
 	{name: "form", reruns: true, stops: killFirst, harm: fillForm, counts: "wrong fields", long: true},
@@ -95,6 +110,10 @@ var botKinds = []kind{
 	{name: "form", overlap: true, stops: onlyDeploy, harm: fillForm, counts: "wrong fields", long: true},
 	{name: "slow", overlap: true, stops: onlyDeploy, harm: interrupt, counts: "charges", long: true},
 	{name: "setup", overlap: true, stops: onlyDeploy, harm: runSetup, counts: "runs of the script", long: true},
+}
+
+func catchUpKind(name string, stops []string, harm func(*botRun) int, counts string, flags ...string) kind {
+	return kind{name: name, stops: stops, harm: harm, counts: counts, flags: flags, program: "catchup", long: true}
 }
 
 func (k kind) title() string {
