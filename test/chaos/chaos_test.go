@@ -238,7 +238,7 @@ func TestSearch(t *testing.T) {
 			return
 		}
 		const actions = "restore interrupt forget leave remove wipe demote deploy idle drop parts " +
-			"stop exec-stop env route call supersede overtake own-change gather sick"
+			"stop exec-stop env route call supersede overtake own-change gather sick skip-click"
 		for action := range strings.FieldsSeq(actions) {
 			if sum.actions[action] == 0 {
 				t.Errorf("none of the fixed seeds has the action %q: choose others with -chaos.list", action)

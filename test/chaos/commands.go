@@ -98,13 +98,15 @@ func (c *commands) judge(effects map[string]int) {
 			c.logRequests(x)
 		}
 	}
+	clicks := c.r.clicks()
 	for _, p := range c.r.cluster.Sim.Ledger().Posted() {
 		word, _, _ := strings.Cut(p.Content, " ")
 		mayGetNotice := runsOnce || c.r.worker.hasFailedForGood(jobs[p.Interaction])
 		isNoticeOfWorker := p.Content == api.DefaultNotice || (isNotice(p) && mayGetNotice)
 		isOfAnswer := slices.Contains([]string{"answer", "follow-up", "…"}, word)
 		isExpected := isNoticeOfWorker || isOfAnswer || c.rightlySaysUnanswered(p)
-		if p.Interaction != 0 && !isExpected {
+		isOfClick := slices.ContainsFunc(clicks, func(x click) bool { return x.id == p.Interaction })
+		if p.Interaction != 0 && !isExpected && !isOfClick {
 			c.r.violate("a user is told at %.1fs: %q", c.r.since(p.At), p.Content)
 			c.r.worker.logRuns(jobs[p.Interaction])
 		}

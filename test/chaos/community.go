@@ -24,7 +24,7 @@ const (
 	rolesCommand = "!roles %d %d"
 )
 
-// community is a guild in which events can supersede each other: two members chat, delete messages and ask for roles,
+// community is a guild in which events can supersede each other: two members chat, click, delete and ask for roles,
 // and a moderator changes them and a channel. Only a run with a worker has communities.
 type community struct {
 	r              *run
@@ -37,6 +37,7 @@ type community struct {
 	events   []communityEvent
 	read     int // counts the guild's events of all types
 	lastRead time.Time
+	clicks   []click
 }
 
 // communityEvent is an event that a community's members or their commands have caused.
@@ -120,7 +121,8 @@ func (c *community) act(rng *rand.Rand, n int) error {
 	case choice < 6 && c.lastMessage != nil:
 		message := c.lastMessage
 		c.lastMessage = nil
-		return server.DeleteMessage(message.Channel, message.ID)
+		_, err := c.click(user, message)
+		return errors.Join(err, server.DeleteMessage(message.Channel, message.ID))
 	}
 	return c.say(user, "chat")
 }

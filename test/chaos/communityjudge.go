@@ -34,8 +34,34 @@ func (c *community) judge() {
 		if _, hasBegun := c.r.worker.lastRun(e.job()); hasBegun || c.mayBeWithheld(e.sent) {
 			continue
 		}
+		if !c.r.o.replaysAll && c.deletesMissingMessage(&e, events[:i]) {
+			continue // the message is judged in its place
+		}
 		for _, problem := range c.problemsOfMissing(&e, events[i+1:]) {
 			c.r.violate("the event %s of %.1fs isn't superseded, and %s", e.job(), c.r.since(e.sent.to), problem)
+		}
+		c.judgeOtherHalf(&e, events[i+1:])
+	}
+}
+
+// deletesMissingMessage reports whether an event is the deletion of a message that has never begun.
+func (c *community) deletesMissingMessage(e *communityEvent, earlier []communityEvent) bool {
+	return e.kind == discord.EventMessageDelete && slices.ContainsFunc(earlier, func(message communityEvent) bool {
+		_, hasBegun := c.r.worker.lastRun(message.job())
+		return message.ID == e.ID && !hasBegun
+	})
+}
+
+// judgeOtherHalf checks that a process which has missed a message from after its login hasn't got its deletion.
+func (c *community) judgeOtherHalf(missing *communityEvent, later []communityEvent) {
+	for _, e := range later {
+		if e.kind != discord.EventMessageDelete || e.ID != missing.ID {
+			continue
+		}
+		run, hasBegun := c.r.worker.lastRun(e.job())
+		if hasBegun && run.start.LoggedInAt.Load().Before(missing.sent.from) {
+			c.r.violate("the event %s of %.1fs has stayed out, and its deletion has run",
+				missing.job(), c.r.since(missing.sent.to))
 		}
 	}
 }
@@ -65,8 +91,10 @@ func (c *community) problemsOfMissing(e *communityEvent, later []communityEvent)
 	if e.kind != discord.EventMessageCreate && c.r.mayDelayEvents(e.sent) {
 		waited += replacedAfter
 	}
+	isBeforeLogin := c.mayPrecedeLogin(waiting)
 	supersedes := func(next communityEvent) bool {
-		return next.sent.from.Before(waiting.to) && next.supersedes(e, waited)
+		mayGiveWay := isBeforeLogin || next.kind == discord.EventMessageDelete
+		return mayGiveWay && next.sent.from.Before(waiting.to) && next.supersedes(e, waited)
 	}
 	if !c.r.o.replaysAll && c.mayHaveBeenAway(waiting) && slices.ContainsFunc(later, supersedes) {
 		if !c.r.mayLoseNode(waiting) { // nothing else explains it
@@ -104,6 +132,18 @@ func (e *communityEvent) supersedes(older *communityEvent, waited time.Duration)
 		return e.isChat() && older.isChat() && e.Author == older.Author && waited > replacedAfter
 	}
 	return isSameObject && waited > replacedAfter
+}
+
+// mayPrecedeLogin reports whether a process has logged in while an event waited. Only such an event may give way to a
+// newer one.
+func (c *community) mayPrecedeLogin(waiting span) bool {
+	w := c.r.worker
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.ContainsFunc(w.starts, func(s *workerStart) bool {
+		at := s.LoggedInAt.Load()
+		return at != nil && waiting.meets(span{*at, *at})
+	})
 }
 
 // mayHaveBeenAway reports whether an event may have waited for a process to start or to be resumed, or behind the

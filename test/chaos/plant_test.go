@@ -22,11 +22,7 @@ import (
 // TestJudgeFindsWhatIsPlanted has happen what a sound cluster is not to be blamed
 // for, without the run's knowledge. Each must be found.
 func TestJudgeFindsWhatIsPlanted(t *testing.T) {
-	for name, tt := range map[string]struct {
-		plant  func(*run)
-		want   []string
-		adjust func(*options) // may be nil
-	}{
+	findPlanted(t, map[string]planted{
 		"answers twice, a session's end, a process's end and silence": {func(r *run) {
 			r.inject(sim.Fault{Kind: "rest_error", Bucket: "messages.create", Status: 502, After: true, Count: 10})
 			time.Sleep(second)
@@ -87,7 +83,18 @@ func TestJudgeFindsWhatIsPlanted(t *testing.T) {
 				return func() {}
 			})
 		}, []string{"the worker was restarted 1 times", "the leadership has changed", "shard 0 has moved"}, withWorker},
-	} {
+	})
+}
+
+// planted is a fault that a run doesn't know of, and parts of the violations that it has to cause.
+type planted struct {
+	plant  func(*run)
+	want   []string
+	adjust func(*options) // may be nil
+}
+
+func findPlanted(t *testing.T, faults map[string]planted) {
+	for name, tt := range faults {
 		simtest.Sub(t, name, func(t *testing.T) {
 			o := virtualOptions(t, 1, 0)
 			o.nonceOff = true

@@ -21,6 +21,8 @@ type workerBooks struct {
 	deploys  sync.Map      // of each deploy's id to its deployment
 	// asksForKeys brings reruns back without the judge's knowledge: a planted fault that must be found.
 	asksForKeys atomic.Bool
+	// ignores is another planted fault: it chooses events that reach no listener.
+	ignores atomic.Pointer[func(*testworker.Event) bool]
 
 	mu     sync.Mutex // guards what follows, and the fields of the runs
 	starts []*workerStart

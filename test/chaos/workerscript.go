@@ -124,6 +124,9 @@ func (p *workerProgram) save() {
 }
 
 func (p *workerProgram) listen(e *testworker.Event) error {
+	if ignores := p.books.ignores.Load(); ignores != nil && (*ignores)(e) {
+		return nil
+	}
 	if event, isOfCommunity := parseCommunityEvent(e.Type, e.Data); isOfCommunity {
 		return p.onCommunityEvent(e, &event)
 	}
@@ -131,7 +134,7 @@ func (p *workerProgram) listen(e *testworker.Event) error {
 	case discord.EventMessageCreate:
 		return p.onMessage(e)
 	case discord.EventInteractionCreate:
-		return p.onCommand(e)
+		return p.onInteraction(e)
 	}
 	return nil
 }

@@ -38,6 +38,8 @@ type Process struct {
 	Leaked atomic.Uint64
 	// Cache is its library's cache.
 	Cache Cache
+	// LoggedInAt is when its first READY came, or nil.
+	LoggedInAt atomic.Pointer[time.Time]
 
 	system     *system
 	output     func(worker.Line) // may be nil

@@ -113,6 +113,7 @@ func (s *shard) readGateway() (mayReconnect bool) {
 		isAboutGuild := m.T == discord.EventGuildCreate || m.T == discord.EventGuildDelete
 		switch {
 		case m.T == discord.EventReady:
+			s.LoggedInAt.CompareAndSwap(nil, new(time.Now()))
 			close(s.loggedIn)
 			var ready struct{ Guilds []struct{} }
 			_ = json.Unmarshal(m.D, &ready) // the node has encoded it
