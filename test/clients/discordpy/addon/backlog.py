@@ -63,6 +63,11 @@ async def limited_request():
     await bot.http.request(LimitedRoute("POST", "/channels/20/messages"), json={"content": "answer"})
 
 
+async def race():
+    kept.extend(map(asyncio.create_task, (nothing(), asyncio.Event().wait(), asyncio.Queue().get())))
+    await asyncio.wait(kept[-3:], return_when=asyncio.FIRST_COMPLETED)
+
+
 async def executor():
     bot.loop.run_in_executor(None, released.wait)
 

@@ -64,8 +64,10 @@ class Pace(WithBacklog):
             with self.subTest(case):
                 await self.is_next_idle(await self.send(case, paced=True))
 
-    async def test_a_task_that_a_request_leaves_behind_keeps_no_event_open(self):
-        await self.is_next_idle(await self.finish("limited_request", paced=True))
+    async def test_a_task_that_a_request_or_a_race_leaves_behind_keeps_no_event_open(self):
+        for case in ("limited_request", "race"):
+            with self.subTest(case):
+                await self.is_next_idle(await self.finish(case, paced=True))
 
     async def test_an_event_that_awaits_a_user_is_idle(self):
         for case in ("ask", "await_view"):

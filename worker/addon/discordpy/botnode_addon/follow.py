@@ -26,6 +26,10 @@ BACKGROUND = (*VIEW_TIMEOUTS, "Loop._loop", "poll_voice_ws", "._poll_ws")
 # the first by follow_listeners, and the second as a part of a request of aiohttp.
 _FOLLOWED = frozenset(("Client._run_event", "ClientRequest.write_bytes"))
 
+# A task with one of these coroutines only waits, and may do so for ever, as the loser of a race in asyncio.wait does.
+# Whatever awaits it keeps the event open.
+_WAITS = frozenset(("Event.wait", "Queue.get"))
+
 # The packages whose tasks run the program's commands, views and forms.
 _LIBRARIES = ("discord", "disnake", "nextcord")
 
@@ -159,7 +163,7 @@ class _TaskFactory:
         context = options.get("context")
         event = current.get() if context is None else context.get(current)
         name = getattr(coro, "__qualname__", "")
-        if (event is None) or (name in _FOLLOWED) or _in_request.get():
+        if (event is None) or (name in _FOLLOWED) or (name in _WAITS) or _in_request.get():
             return self._create(loop, coro, options)
         if name.endswith(BACKGROUND):
             with detached():
