@@ -30,6 +30,7 @@ type kind struct {
 	ofWhole     bool // it needs a worker without parts
 	ofHome      bool // it needs a worker with a home node
 	ofEvenSeeds bool // it excuses the silences of most of its run, so half of the seeds go without it
+	ofFewSeeds  bool // only every fifth seed has it, and then often, so that it meets the other faults
 	idles       bool // nobody uses the cluster meanwhile
 	lasts       bool // it goes on beside the faults that follow it, at most until the run's end
 	// sick is set for the kinds in sicknesses.
@@ -93,6 +94,10 @@ var kinds = []kind{
 	{name: "clock-all", weight: 1, least: second, most: 3 * second, clock: true, begin: jumpAll},
 
 	{name: "disk-hang", weight: 3, least: second / 10, most: 8 * second, disk: true, begin: hangs},
+	{
+		name: "disk-slow", weight: 20, least: 3 * second, most: 15 * second, ofFewSeeds: true,
+		begin: slowDisk(diskVictim, 900*time.Millisecond), // a truncation has five syncs, and must not count as hung
+	},
 	{name: "disk-error", weight: 3, most: 3 * second, disk: true, begin: diskErrors},
 	{name: "disk-full", weight: 2, least: second, most: 10 * second, disk: true, begin: fills},
 	{name: "disk-power", weight: 3, most: 2 * second, disk: true, begin: blackout},

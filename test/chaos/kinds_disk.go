@@ -45,6 +45,26 @@ func hangs(r *run, f fault) (string, func(), error) {
 	}, nil
 }
 
+// slowDisk has each sync of a node take between 200 ms and most.
+func slowDisk(who chooser, most time.Duration) func(*run, fault) (string, func(), error) {
+	return func(r *run, f fault) (string, func(), error) {
+		n, err := who.held(r, f)
+		if err != nil {
+			return "", nil, err
+		}
+		delay := between(f.rng(), second/5, most).Round(time.Millisecond)
+		heal, err := r.cluster.System.DelaySyncs(n.Machine, n.proc(), delay)
+		if err != nil {
+			n.hold.Unlock()
+			return "", nil, fmt.Errorf("%w: %w", errSkipped, err)
+		}
+		return fmt.Sprintf("each sync of %s takes %v", n.ID, delay), func() {
+			defer n.hold.Unlock()
+			heal()
+		}, nil
+	}
+}
+
 // revived waits until a node whose disk works again either answers or has ended. If it has ended, revived starts it.
 func (r *run) revived(n *node) {
 	if r.answers(n) {

@@ -21,6 +21,8 @@ import (
 type sickness struct {
 	// settlesIn is the time from its beginning in which answers may be late.
 	settlesIn time.Duration
+	// avoidedFor is for how long the cluster avoids the machine afterwards, so that its work returns that much later.
+	avoidedFor time.Duration
 	// movesWorker means that the machine can't serve a worker, which may therefore leave it once, and return once.
 	movesWorker bool
 }
@@ -39,6 +41,10 @@ var sicknesses = []kind{
 	{
 		name: "sick-stall", weight: 3, least: second / 2, most: 5 * second / 2, network: true,
 		sick: &sickness{settlesIn: 5 * second}, begin: stall,
+	},
+	{
+		name: "sick-disk", weight: 3, least: 20 * second, most: 80 * second,
+		sick: &sickness{settlesIn: 5 * second, avoidedFor: 30 * second}, begin: slowDisk(sickVictim, second/2),
 	},
 }
 
@@ -108,7 +114,7 @@ func (r *run) sicken(ctx context.Context, f fault) {
 	x := sickTime{fault: f, before: r.countMoves()}
 	r.happen(ctx, f)
 	x.healed = r.countMoves()
-	sleep(ctx.Done(), recoveryTime)
+	sleep(ctx.Done(), f.kind.sick.avoidedFor+recoveryTime)
 	x.recovered = r.countMoves()
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -146,7 +146,8 @@ func (o options) has(k *kind) bool {
 	lacksWorker := (k.ofWorker && !o.worker) || (k.ofParts && !o.parts) || (k.ofWhole && o.parts)
 	lacksHome := k.ofHome && !o.hasHome()
 	lacksAnything := lacksNetwork || lacksDisks || lacksClocks || lacksProcesses || lacksWorker || lacksHome
-	isLeftOut := k.ofEvenSeeds && o.seed%2 == 1 && o.kinds == ""
+	isOfOtherSeeds := (k.ofEvenSeeds && o.seed%2 == 1) || (k.ofFewSeeds && o.seed%5 != 2)
+	isLeftOut := isOfOtherSeeds && o.kinds == ""
 	return !lacksAnything && !isLeftOut && o.nodes >= k.nodes
 }
 

@@ -220,7 +220,7 @@ func (k *kind) interrupts() bool { return k.losesNode() || k.name == "worker-kil
 
 // losesNode reports whether a kind of fault may end a node, or its contact with the cluster, without notice.
 func (k *kind) losesNode() bool {
-	for _, prefix := range []string{"kill", "net", "member", "op-restore", "op-to", "op-forget-slow"} {
+	for _, prefix := range []string{"kill", "net", "member", "op-restore", "op-to", "op-forget-slow", "disk-slow"} {
 		if strings.HasPrefix(k.name, prefix) {
 			return true
 		}

@@ -31,6 +31,7 @@ var searchedGuards = []searchedGuard{
 	{"restore/drafts", "-chaos.kinds op-restore-idle -chaos.overlap 0 -chaos.time 15s", 400, `not everything is handled`},
 	{"files/hold-request", "", 200, `started without|the file lacks it`},
 	{"workers/last-ack", "", 100, `has begun twice`},
+	{"uptime/slow-disk", "-chaos.kinds sick-disk", 20, `sick-disk from .* were answered late`},
 	{"install/members", "-chaos.kinds op-forget-slow,member-demote,kill-unheard", 200, `members differ`},
 }
 
