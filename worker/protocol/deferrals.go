@@ -27,10 +27,8 @@ const (
 	answerWindow = deferral.AnswerWindow
 	// measureEvery is how often a host asks for its distance to Discord, while it may have to defer.
 	measureEvery = time.Second
-	// A commit of up to usualCommit fits into the margin of deferral.Distance. longestSlowCommit bounds what is allowed
-	// for beyond that, since the measured time includes the difference between two nodes' clocks.
-	usualCommit       = 100 * time.Millisecond
-	longestSlowCommit = 700 * time.Millisecond
+	// A commit of up to usualCommit fits into the margin of deferral.Distance.
+	usualCommit = 100 * time.Millisecond
 	// resendAfter is how long a host waits for the outcome of a deferral before it sends the deferral again.
 	// withdrawAgainAfter is the same for a withdrawal.
 	resendAfter        = 250 * time.Millisecond
@@ -338,11 +336,9 @@ func (d deferrer) deferralIsDue(in *Interaction, age, limit, least time.Duration
 }
 
 // slowCommit returns how much earlier an interaction has to be deferred because commits are slow, as on a slow line.
-// A deferral is committed before it is sent. That takes up to three times as long as the interaction's own commit,
-// since it may go through the leader, and wait for an earlier entry.
-func (in *Interaction) slowCommit() time.Duration {
-	return min(3*max(in.commitTook-usualCommit, 0), longestSlowCommit)
-}
+// A deferral is committed before it is sent. That can take several times as long as the interaction's own commit: it
+// may wait for an earlier entry, and for a slow leader to give the leadership away.
+func (in *Interaction) slowCommit() time.Duration { return 4 * max(in.commitTook-usualCommit, 0) }
 
 // deferAfter says whether an interaction needs a deferral, and when. limit is the age at which it is deferred if
 // Discord is near; a node that is far from Discord defers earlier. least is the time that has to pass in any case,
