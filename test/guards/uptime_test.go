@@ -25,6 +25,20 @@ func uptimeGuards() []guard {
 			test: "TestLeaderWithASlowDiskHandsOver",
 		},
 		{
+			name: "uptime/stall", protects: "A node that is silent for a moment keeps its worker.",
+			file: "shard/protocol/leader_maintenance.go",
+			cut:  "&& l.mayComeBack(now, s, b, cp.Node) {",
+			with: "&& false {",
+			test: "TestHowLongASilentNodeKeepsItsWorker",
+		},
+		{
+			name: "uptime/never-fresh", protects: "A node that is heard, but can't act, loses its worker.",
+			file: "shard/protocol/leader_workerwait.go",
+			cut:  "lastContact = min(lastContact, quiet.since)",
+			with: "_ = quiet",
+			test: "TestHowLongASilentNodeKeepsItsWorker",
+		},
+		{
 			name: "uptime/irreplaceable", protects: "A silent node keeps a worker that no other node can run.",
 			file: "shard/protocol/leader_maintenance.go",
 			cut:  "!isReplaceable && cp.State == fsm.CopyActive",

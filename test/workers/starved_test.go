@@ -70,3 +70,36 @@ func (c *cluster) countLines(text string) (n int) {
 	}
 	return n
 }
+
+func TestBotOutlastsAStallOfItsMachine(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long form: test/scenario holds a machine's packets instead")
+	}
+	t.Parallel()
+	c := newCluster(newSite(t, 4), setup{command: discordJS.command(t)})
+	c.serving()
+	l := c.numbered(5, "echo")
+	for range 2 {
+		l.served(6 * time.Second) // by then the shards have followed the worker, and the first time the leadership too
+		w, err := c.worker()
+		c.Must(err)
+		node := c.Nodes[w.Node].Proc.PID()
+		machine := append(descendants(node), node)
+		for _, pid := range machine {
+			c.Must(syscall.Kill(pid, syscall.SIGSTOP))
+		}
+		<-time.After(2 * time.Second)
+		for _, pid := range machine {
+			c.Must(syscall.Kill(pid, syscall.SIGCONT))
+		}
+	}
+	l.served(0)
+	l.stop()
+	wait.For(t, "each message has one answer", func() error { return shown(l.read(), 1) })
+	if starts := c.countLines("worker started"); starts != 1 {
+		t.Errorf("the bot was started %d times", starts)
+	}
+	if listed := c.OK("joe", "errors"); strings.Contains(listed, "crash") {
+		t.Errorf("the errors are:\n%s", listed)
+	}
+}
