@@ -240,6 +240,7 @@ func (l *leaderLoop) handleFresh(ctx context.Context, msg message) error {
 	if l.leader != led {
 		return ErrNotLeading
 	}
+	led.Asks(node, !msg.Quiet)
 	if led.Refuses(l.m.now(), node, stuck) {
 		return fmt.Errorf("node %s receives the leader's responses too late; moving its shards to other nodes", node.ID)
 	}

@@ -120,6 +120,7 @@ type Leader struct {
 	following     following
 
 	quiet       map[fsm.NodeRef]quietTime // the nodes that have work, and ask without becoming fresh: see Refuses
+	notFresh    map[fsm.NodeRef]bool      // the nodes that weren't fresh when they last asked
 	unreachable map[fsm.NodeRef]bool
 
 	// shardCounts counts the shards that each node has or is to have, by bot.
@@ -157,6 +158,7 @@ func NewLeader(t Timing, established Time) *Leader {
 		Permits:       new(PermitHistory),
 
 		quiet:       make(map[fsm.NodeRef]quietTime),
+		notFresh:    make(map[fsm.NodeRef]bool),
 		unreachable: make(map[fsm.NodeRef]bool),
 	}
 }

@@ -173,6 +173,8 @@ func (l *Leader) rebalance(now Time, b *fsm.Bot, sh fsm.Shard, where fsm.Placeme
 		return // Discord would probably refuse this move too
 	case !from.target:
 		minUptime = 0 // the owner is draining or shutting down
+	case l.notFresh[to.ref]: // it couldn't serve the shard, and would lose it again
+		return
 	case to.hasSlowDisk:
 		return
 	case sh.SID == "", b.Next != 0:

@@ -12,6 +12,15 @@ type quietTime struct {
 	roundSince Time
 }
 
+// Asks records whether a node was fresh when it sent a request for freshness.
+func (l *Leader) Asks(ref fsm.NodeRef, isFresh bool) {
+	if isFresh {
+		delete(l.notFresh, ref)
+	} else {
+		l.notFresh[ref] = true
+	}
+}
+
 // Refuses reports whether a request for freshness is to go unanswered. stuck says that its sender has work, and isn't
 // fresh.
 //

@@ -36,3 +36,16 @@ func TestOwnerThatNeverBecomesFresh(t *testing.T) {
 		})
 	}
 }
+
+func TestNoShardMovesToANodeThatIsNotFresh(t *testing.T) {
+	b := newLeaderBench(t, 2, "a")
+	b.run(time.Second)
+	far := b.boot("b", 1, 0)
+	b.l.Asks(far, false)
+	b.run(time.Minute)
+	b.wantOwners("while b isn't fresh", "a", "a")
+	b.l.Asks(far, true)
+	if grants := b.run(time.Minute); len(grants) != 1 || grants[0].To != far {
+		t.Errorf("once b is fresh, the grants are %+v", grants)
+	}
+}
