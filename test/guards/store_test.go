@@ -113,7 +113,7 @@ func storeGuards() []guard {
 		{
 			name: "store/quiet-owner", protects: "An owner that the leader's answers don't reach loses its shards.",
 			file: "shard/protocol/leader_quiet.go",
-			cut:  "return now-since > patience\n",
+			cut:  "return now-quiet.roundSince > patience\n",
 			with: "return false\n",
 			test: "TestOwnerThatNeverBecomesFresh",
 		},
