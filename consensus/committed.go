@@ -17,11 +17,17 @@ import (
 // that is restored from an image does forget. Together with a node that was away, it can elect a leader that lacks
 // committed entries. The code in this file keeps such a leader from replacing the last copy of those entries.
 
-// committedLog is a log store that refuses to truncate committed entries, and records the terms of compacted ones.
+// committedLog is a log store that refuses to truncate committed entries, and keeps the history of their terms.
 type committedLog struct {
 	raft.LogStore
 	keeper *commitKeeper
 }
+
+// StoreLog appends one entry.
+func (l committedLog) StoreLog(log *raft.Log) error { return l.StoreLogs([]*raft.Log{log}) }
+
+// StoreLogs appends entries.
+func (l committedLog) StoreLogs(logs []*raft.Log) error { return l.LogStore.StoreLogs(stamped(logs)) }
 
 // DeleteRange deletes entries, both ends included.
 func (l committedLog) DeleteRange(lo, hi uint64) error {
@@ -92,10 +98,10 @@ func (k *commitKeeper) checkSnapshot(req *raft.InstallSnapshotRequest) error {
 // returns nil if either of the two no longer knows that entry's term.
 func (k *commitKeeper) compare(leader raft.RPCHeader, term uint64, timeout time.Duration) error {
 	r := k.r
+	index := r.store.Committed() // before the term is read, so that no later term has committed it
 	if term < r.Term() || r.opts.Caller == nil {
 		return nil // a deposed leader may lack what is committed, and raft refuses its request
 	}
-	index := r.store.Committed()
 	own, known := k.history.find(index)
 	if index == 0 || !known {
 		return nil

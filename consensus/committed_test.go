@@ -9,8 +9,11 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/botnode/botnode/consensus/store"
 	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // withCommitted returns a follower that has just restarted. It knows that the entries a and b are committed, and also
@@ -144,4 +147,54 @@ func TestFirstStartIsKilledHalfWay(t *testing.T) {
 			newCluster(t, 1, onDisk(parent, nil)).commit("a 1")
 		})
 	}
+}
+
+// wrongTimes is a log in which a bit of each entry's time has flipped, which no checksum notices.
+type wrongTimes struct{ raft.LogStore }
+
+func (l wrongTimes) GetLog(index uint64, out *raft.Log) error {
+	err := l.LogStore.GetLog(index, out)
+	out.AppendedAt = time.Unix(out.AppendedAt.Unix()^1, 0)
+	return err
+}
+
+func TestDamagedTimeIsNoContradiction(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		fatal := make(chan error, 3)
+		disk := onDisk(simtest.Dir(t), fatal)
+		c := newCluster(t, 3, func(o *Options) {
+			disk(o)
+			if o.ID == "n1" {
+				o.WrapStore = func(st *store.Store) { st.Log = wrongTimes{st.Log} }
+			}
+		})
+		c.commit("a 1")
+		c.commit("b 1")
+		if id := c.Leader().ID(); id != "n1" {
+			t.Fatalf("%s leads", id)
+		}
+		healthy := c.Restart(c.Node("n2"))
+		index := c.commit("c 1")
+		wait.Until(t, "n2 goes on or stops", func() bool { return healthy.toy.read().Index >= index || len(fatal) > 0 })
+		if len(fatal) > 0 {
+			t.Error(<-fatal)
+		}
+	})
+}
+
+// TestReplacedLogIsNoHistory: the node was killed after it had stored a leader's snapshot, and before it deleted its
+// log. If it leads next, followers ask it while its first append is still deleting that log.
+func TestReplacedLogIsNoHistory(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		s, _ := withCommitted(t, olderLeader)
+		killed := &Offline{opts: s.to.opts, store: s.to.store}
+		must(t, killed.Found(stateAfter("a", "b", "x", "y", "z"), s.to.addr, 5, 3))
+		h := s.to.commits.history
+		if got, known := h.find(2); !known || got.Term != 2 {
+			t.Errorf("the committed entry is of %+v, known: %v", got, known)
+		}
+		if got, known := h.find(3); known {
+			t.Errorf("a deposed leader's entry counts, with %+v", got)
+		}
+	})
 }

@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"slices"
 	"sort"
@@ -15,8 +16,8 @@ type span struct {
 	Term  uint64 `json:"t"`
 	First uint64 `json:"f"`
 	Last  uint64 `json:"l"`
-	// Began is when the term's first entry was proposed, in Unix milliseconds; 0 if this node has never had that entry.
-	// It tells two terms of the same number apart, which exist only if a node has forgotten its vote.
+	// Began is when the term's first entry was proposed, in Unix milliseconds; 0 if this node has never had that entry
+	// with its stamp. It tells two terms of the same number apart, which exist only if a node has forgotten its vote.
 	Began uint64 `json:"b"`
 }
 
@@ -42,8 +43,10 @@ type history struct {
 
 // find returns a span with the term of the entry at an index.
 func (h history) find(index uint64) (span, bool) {
-	if s, ok := h.read(index); ok {
-		return s, true
+	if !h.mayBeReplaced(index) {
+		if s, ok := h.read(index); ok {
+			return s, true
+		}
 	}
 	for _, s := range h.deleted() { // after the log, because an entry is recorded before it is deleted
 		if s.First <= index && index <= s.Last {
@@ -52,6 +55,14 @@ func (h history) find(index uint64) (span, bool) {
 	}
 	last, term := h.store.Snapshots.LastEntry()
 	return span{Term: term, First: last, Last: last}, last == index
+}
+
+// mayBeReplaced reports whether the log's entry at an index may be that of a deposed leader, although the snapshot
+// covers it. A crash during the installation of a snapshot leaves such a log until the next append.
+func (h history) mayBeReplaced(index uint64) bool {
+	last, err := h.store.Log.LastIndex()
+	endsBeforeSnapshot := err != nil || last < h.store.Snapshots.Reach()
+	return endsBeforeSnapshot && index > h.store.Committed()
 }
 
 // deleted returns the spans of the committed entries that were deleted, the oldest first.
@@ -80,19 +91,35 @@ func (h history) read(index uint64) (span, bool) {
 
 // began returns the value of Began for a span of the log.
 func (h history) began(s span) uint64 {
-	before, hasPrevious := h.entry(s.First - 1)
-	beginsTerm := hasPrevious && before.Term < s.Term
+	if first, ok := h.entry(s.First); ok && len(first.Extensions) == stampLen {
+		return binary.BigEndian.Uint64(first.Extensions)
+	}
 	for _, old := range h.deleted() {
 		if old.Term == s.Term {
 			return old.Began
 		}
-		beginsTerm = beginsTerm || old.Last == s.First-1
 	}
-	first, ok := h.entry(s.First)
-	if !beginsTerm || !ok {
-		return 0
+	return 0
+}
+
+// stampLen is the length of the time in the extensions of a term's first entry.
+const stampLen = 8
+
+// stamped returns entries with the time of each term's first entry in that entry's extensions. The store's checksum
+// covers those, but not the time itself, so a flipped bit there would make healthy nodes stop. Older versions store
+// and send extensions as they are. stamped doesn't change its argument.
+func stamped(entries []*raft.Log) []*raft.Log {
+	for i, e := range entries {
+		beginsTerm := e.Type == raft.LogNoop
+		if !beginsTerm || len(e.Extensions) > 0 {
+			continue
+		}
+		first := *e
+		first.Extensions = binary.BigEndian.AppendUint64(nil, uint64(max(e.AppendedAt.UnixMilli(), 0)))
+		entries = slices.Clone(entries)
+		entries[i] = &first
 	}
-	return uint64(max(first.AppendedAt.UnixMilli(), 0))
+	return entries
 }
 
 func (h history) entry(index uint64) (e raft.Log, ok bool) {

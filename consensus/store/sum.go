@@ -10,7 +10,7 @@ import (
 
 // The libraries don't verify entries well enough. raft-wal verifies only the checksum of the last append, when it opens
 // its newest file, and none on reads. bbolt verifies no entry at all. So each entry is stored with a checksum appended
-// to its extensions, which are otherwise unused, and the checksum is stripped on read.
+// to its extensions, and the checksum is stripped on read.
 
 // sumLen is the length of a checksum.
 const sumLen = 8
