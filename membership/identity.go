@@ -245,6 +245,13 @@ func (i *Identity) MarkContradicted(why string) error {
 	return i.MarkDiverged(contradictedPrefix + why)
 }
 
+// IsContradicted reports whether the directory has the mark of MarkContradicted.
+func (i *Identity) IsContradicted() bool {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	return i.checkContradicted() != nil
+}
+
 func (i *Identity) checkContradicted() error {
 	if why, isMarked := strings.CutPrefix(i.rec.Diverged, contradictedPrefix); isMarked {
 		return fmt.Errorf("%w (%s)", ErrContradicted, why)

@@ -224,6 +224,8 @@ func (r *Recovery) check() error {
 	case r.addr == "":
 		return fmt.Errorf("%w: node %s can't be recovered: according to its Raft log, it is no longer a cluster member",
 			errs.ErrRefused, r.NodeID)
+	case r.identity.IsContradicted(): // it can't be started, even if its log names no other voter
+		return nil
 	case others == 0 && r.file.Done && r.file.NewCluster == r.Cluster:
 		err := fmt.Errorf("%w: %w: at %s, cluster %s became cluster %s (the restore counter rose to %d)",
 			errs.ErrRefused, ErrRecovered,

@@ -162,6 +162,40 @@ func TestLastCopyOfWritesIsGivenUp(t *testing.T) {
 	})
 }
 
+// TestImageOfTheOnlyNodeIsRecovered: joe's image is from before the others joined, so it has led and written alone.
+func TestImageOfTheOnlyNodeIsRecovered(t *testing.T) {
+	run(t, func(t *testing.T) {
+		c := newCluster(t, testcluster.FewGuilds(1))
+		c.Start("joe", "--bootstrap")
+		c.WaitReady()
+		image := filepath.Join(c.Dir, "image")
+		c.powerOff("joe")
+		must(t, os.CopyFS(image, os.DirFS(c.Nodes["joe"].Dir)))
+		c.Restart("joe")
+		for _, id := range []string{"mike", "robert"} {
+			c.Start(id)
+			c.Join(id, "joe")
+		}
+		c.WaitReady()
+		c.powerOff("joe", "mike", "robert")
+		c.Nodes["joe"].Dir = image
+		c.Restart("joe")
+		c.Leader()
+		c.OK("joe", "kv", "put", "alone", "1")
+		c.Restart("mike")
+		c.Restart("robert")
+		if code := c.WaitExit("joe"); code != 2 || c.Logged("log_contradicted") == 0 {
+			t.Fatalf("joe has ended with the exit code %d, or without the cause", code)
+		}
+		c.powerOff(c.Alive()...)
+		code, said := c.recover("joe", "--yes")
+		c.Wants("recover", code, 0, said, "1 key")
+		c.Restart("joe")
+		c.WaitReady()
+		c.KeyIs("alone", "1")
+	})
+}
+
 // TestNodeThatIsMerelyBehindReturns: what a node has committed is in the leader's past, however that has changed since.
 func TestNodeThatIsMerelyBehindReturns(t *testing.T) {
 	run(t, func(t *testing.T) {
