@@ -371,6 +371,21 @@ func TestCommandsStayApartBehindARateLimit(t *testing.T) {
 	}
 }
 
+// Two commands that came together are at work when the limit is used up, so the replay has just sped up.
+func TestRateLimitStopsAReplayOfFewCommands(t *testing.T) {
+	r := newOutage(link.Settings{Pace: true})
+	for _, gap := range []time.Duration{0, 1500 * ms, 1500 * ms} {
+		r.say()
+		r.run(gap)
+	}
+	p := r.login(link.Message{}, time.Minute)
+	p.copy.NoteRateLimit(3 * time.Second)
+	p.pass(2 * time.Second)
+	if got, want := r.beginnings(), []Time{0, 0, 1500 * ms}; !slices.Equal(got, want) {
+		t.Errorf("the events begin at %v, want %v", got, want)
+	}
+}
+
 // Only a later event tells how long the node was away.
 func TestPaceLastsIfAReplayBeginsWithAReaction(t *testing.T) {
 	r := newOutage(link.Settings{Pace: true, StartTimeoutMS: time.Hour.Milliseconds()})

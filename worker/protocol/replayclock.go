@@ -43,6 +43,8 @@ type replayClock struct {
 	readAt  Time
 	reading unixTime
 	speed   int
+	// hasTakenTooLong means that the first period is over.
+	hasTakenTooLong bool
 	// hasReachedPresent means that the clock holds nothing back any more. Events that still wait, wait for the program.
 	hasReachedPresent bool
 
@@ -94,6 +96,7 @@ func (k *replayClock) advance(at Moment, needsRealSpeed func() bool) {
 	for elapsed := at.Now - k.began; elapsed >= period && k.speed < highestSpeed; elapsed -= period {
 		k.speed *= speedUp
 	}
+	k.hasTakenTooLong = k.speed > 1
 	if !needsRealSpeed() {
 		k.speed = max(k.speed, speedUp)
 	}
@@ -105,12 +108,15 @@ func (k *replayClock) overlapAnyway(working []workingEvent) bool {
 		return len(working) > 1
 	}
 	lasting := 0
+	isCausedByReplay := len(k.shifts) > 0
 	for _, e := range working {
 		if k.readAt-e.began >= briefWork {
 			lasting++
 		}
+		if hasMetRateLimit := e.until > e.began+longestWork; hasMetRateLimit {
+			isCausedByReplay = true
+		}
 	}
-	isCausedByReplay := k.readAt < k.limitedUntil+briefWork || len(k.shifts) > 0
 	return lasting != 1 && !isCausedByReplay
 }
 
@@ -171,7 +177,7 @@ func (k *replayClock) noteIdle(positions []uint64) {
 // value and saving it. Libraries wait for limits in queues of their own, so the node can't tell which command waits,
 // and assumes that each recent one does.
 func (k *replayClock) noteRateLimit(resetAfter time.Duration, now Time) {
-	if k.speed > 1 || resetAfter > longestLimitWait {
+	if k.hasTakenTooLong || len(k.working) > fewWorking || resetAfter > longestLimitWait {
 		return
 	}
 	k.limitedUntil = max(k.limitedUntil, now+resetAfter)

@@ -55,7 +55,7 @@ function logWait(reasons, limit) {
 
 /** The start of one client. */
 class Readiness {
-  /** The node has sent an event to run since the last login. */
+  /** The node has sent an event to run since the last login or take-over. */
   hasRunEvent = false;
   #client;
   #timeoutMs;
@@ -103,6 +103,7 @@ class Readiness {
     const calls = this.#putOff;
     this.#putOff = undefined;
     if (!calls) return;
+    this.hasRunEvent = false;
     stopWatchingDatabases();
     this.#callListeners(calls);
     // If the node has been told that this is a standby, it knows that the loading comes now, and only needs to hear of
