@@ -226,7 +226,7 @@ func TestWorkerDoesNotReturnHomeDuringABacklog(t *testing.T) {
 				return nil
 			})
 		}))
-		c.OK("joe", "config", "set", "worker_replay=all")
+		c.OK("joe", "config", "set", "worker_replay=all", "failback_after=2s")
 		c.Kill9("robert")
 		c.awaitPlaces("joe", "joe", "joe")
 		c.OK("joe", "stop")
