@@ -164,6 +164,7 @@ func (s *State) Transplant(now *State) {
 			b.LastPos = max(b.LastPos, had.LastPos)
 			b.kv.rev = max(b.kv.rev, had.kv.rev)
 			b.fence = max(b.fence, had.fence)
+			b.Budget = cmp.Or(had.Budget, b.Budget) // session starts that were used since the backup stay used
 			b.Files.keepSavedOf(&had.Files)
 		}
 	}

@@ -63,6 +63,25 @@ func TestTransplantGivesNoFenceAgain(t *testing.T) {
 	}
 }
 
+// TestRestoreGivesNoSessionStartsBack: a leader goes by the stored budget while Discord doesn't tell it.
+func TestRestoreGivesNoSessionStartsBack(t *testing.T) {
+	saved := IdentifyBudget{Remaining: 990, Limit: 1000, MaxConcurrency: 1}
+	spent := IdentifyBudget{Remaining: 3, Limit: 1000, MaxConcurrency: 1}
+	for name, tt := range map[string]struct{ now, want IdentifyBudget }{
+		"the cluster has a budget": {spent, spent},
+		"it has never read one":    {IdentifyBudget{}, saved},
+	} {
+		backup := setup(t)
+		backup.bot().Budget = saved
+		now := setup(t)
+		now.bot().Budget = tt.now
+		backup.state.Transplant(now.state)
+		if got := backup.bot().Budget; got != tt.want {
+			t.Errorf("%s: %+v, want %+v", name, got, tt.want)
+		}
+	}
+}
+
 // TestTransplant makes a backup's state one of another cluster.
 func TestTransplant(t *testing.T) {
 	now, old := trusted(t), setup(t)
