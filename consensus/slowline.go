@@ -20,6 +20,16 @@ const (
 func (t Timeouts) slowTrip() time.Duration { return t.Heartbeat / slowShare }
 func (t Timeouts) slowFor() time.Duration  { return slowHeartbeats * t.Heartbeat }
 
+// slowLine returns the round trip above which a follower's line counts as slow. With more than three voters the limit is
+// lower, because the leader has to ask a majority before it answers a follower (see Vouched). That answer then takes up
+// to three round trips, and a follower that gets it too late stops acting.
+func (w *wire) slowLine() time.Duration {
+	if w.hasManyVoters.Load() {
+		return w.slowTrip * 2 / 3
+	}
+	return w.slowTrip
+}
+
 // slowStreak counts the slow round trips or appends since the last quick one.
 type slowStreak struct {
 	wasQuick    bool // the last one was quick
@@ -68,6 +78,7 @@ func (r *Raft) watchSlowness() {
 	// The checks come with those of watchStalls, so that an idle node wakes no more often.
 	pause.Every(r.ctx, r.opts.StallTimeout/stallSteps, func(time.Time) {
 		slow, quick, voters := r.countLines(patience)
+		r.wire.hasManyVoters.Store(voters > 3)
 		disk := r.disk.state(patience)
 		if 2*(quick+1) > voters && disk.WasQuick {
 			patience = shortest
@@ -77,7 +88,7 @@ func (r *Raft) watchSlowness() {
 			return
 		case 2*slow > voters:
 			r.log.Warn("the leader's round trips to the other nodes are slow; transferring the leadership",
-				zap.String("code", "leader_line_slow"), zap.Duration("over", r.wire.slowTrip))
+				zap.String("code", "leader_line_slow"), zap.Duration("over", r.wire.slowLine()))
 		// An election that needs the vote of a node with a slow disk takes seconds, and so would each commit after it.
 		case disk.IsSlow && r.othersAreMajority(r.appendsQuickly):
 			r.log.Warn("the leader's disk is slow, and those of the other nodes aren't; transferring the leadership",

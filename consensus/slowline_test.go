@@ -1,6 +1,7 @@
 package consensus
 
 import (
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -13,8 +14,8 @@ import (
 )
 
 // withDelays returns a cluster in which the requests of a node take as long as delay says.
-func withDelays(t *testing.T, log *zap.Logger, delay func(id string) time.Duration) *cluster {
-	return newCluster(t, 3, func(o *Options) {
+func withDelays(t *testing.T, nodes int, log *zap.Logger, delay func(id string) time.Duration) *cluster {
+	return newCluster(t, nodes, func(o *Options) {
 		id := o.ID
 		o.Logger = log
 		o.Layer = &line{StreamLayer: o.Layer, sent: func([]byte) { time.Sleep(delay(id)) }}
@@ -26,7 +27,7 @@ func TestLeaderWithASlowLineHandsOver(t *testing.T) {
 		var slow atomic.Value
 		const trip = 260 * time.Millisecond
 		core, logs := observer.New(zap.WarnLevel)
-		c := withDelays(t, zap.New(core), func(id string) time.Duration {
+		c := withDelays(t, 3, zap.New(core), func(id string) time.Duration {
 			if slow.Load() == id {
 				return trip
 			}
@@ -58,13 +59,33 @@ func TestLeaderWithASlowLineHandsOver(t *testing.T) {
 	})
 }
 
+func TestLimitOfASlowLineDependsOnTheVoters(t *testing.T) {
+	for nodes, handsOver := range map[int]bool{3: false, 5: true} {
+		simtest.Sub(t, fmt.Sprint(nodes, " voters"), func(t *testing.T) {
+			var slow atomic.Value
+			c := withDelays(t, nodes, zap.NewNop(), func(id string) time.Duration {
+				if slow.Load() == id {
+					return 175 * time.Millisecond
+				}
+				return 0
+			})
+			first := c.Leader()
+			slow.Store(first.id)
+			time.Sleep(10 * time.Second)
+			if got := c.Leader() != first; got != handsOver {
+				t.Errorf("the leader has handed over: %v, want %v", got, handsOver)
+			}
+		})
+	}
+}
+
 // A node's first wait of 1.5 s can double eight times within eight minutes, so each of the three hands over eight times
 // at most. Who gets the leadership next is chance. Without the doubling there are about a hundred terms.
 func TestLeadershipSettlesIfAllLinesAreSlow(t *testing.T) {
 	for delay, mostTerms := range map[time.Duration]uint64{120 * time.Millisecond: 0, 260 * time.Millisecond: 3 * 8} {
 		simtest.Sub(t, delay.String(), func(t *testing.T) {
 			var isSlow atomic.Bool
-			c := withDelays(t, zap.NewNop(), func(string) time.Duration {
+			c := withDelays(t, 3, zap.NewNop(), func(string) time.Duration {
 				if isSlow.Load() {
 					return delay
 				}

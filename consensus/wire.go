@@ -28,6 +28,8 @@ type wire struct {
 	timeout time.Duration
 	// slowTrip is the time above which a round trip to a follower counts as slow.
 	slowTrip time.Duration
+	// hasManyVoters means that the leader and one follower are no majority: see slowLine.
+	hasManyVoters atomic.Bool
 	// pace is Timeouts.Pace, and paced is Options.Paced.
 	pace  time.Duration
 	paced func() bool
@@ -196,7 +198,7 @@ func (w *wire) appendPortion(id raft.ServerID, target raft.ServerAddress,
 		w.followers.answered(id, req, resp.Success, sent)
 		w.followers.update(id, req.Term, func(p *Progress) {
 			took := time.Since(sent)
-			p.slow.note(took > w.slowTrip, isHeartbeat(req))
+			p.slow.note(took > w.slowLine(), isHeartbeat(req))
 			if resp.Success && len(req.Entries) > 0 {
 				p.slowAppends.note(took > slowAppend(req.Entries, w.slowTrip), true)
 			}

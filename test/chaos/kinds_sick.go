@@ -48,13 +48,13 @@ var sicknesses = []kind{
 	},
 }
 
-// sickPlan returns the sicknesses of a run: one of each kind that o.kinds names, or else two for every fifth seed with
-// three nodes on the virtual clock. They have a source of their own, so that a new kind changes no seed's other faults.
+// sickPlan returns the sicknesses of a run: one of each kind that o.kinds names, or else two for every fifth seed on
+// the virtual clock. They have a source of their own, so that a new kind changes no seed's other faults.
 func sickPlan(o options) (faults []fault) {
 	rng := rand.New(rand.NewPCG(o.seed, 8))
 	all := chosenOf(sicknesses, o)
 	if o.kinds == "" {
-		if !o.virtual || o.nodes != 3 || o.seed%5 != 1 {
+		if !o.virtual || o.seed%5 != 1 {
 			return nil
 		}
 		all = []*kind{pick(rng, all), pick(rng, all)}
