@@ -28,7 +28,7 @@ func (r *Raft) receive(rpc raft.RPC) {
 			err = r.skipCovered(req)
 		}
 		if err == nil {
-			r.wire.deliver(rpc)
+			r.wire.offer(rpc)
 		}
 	case *raft.InstallSnapshotRequest:
 		if err = r.commits.checkSnapshot(req); err == nil {
@@ -40,12 +40,12 @@ func (r *Raft) receive(rpc raft.RPC) {
 			return
 		}
 		req.LastLogTerm = r.candidateTerm(req.LastLogIndex, req.LastLogTerm)
-		r.wire.deliver(rpc)
+		r.wire.offer(rpc)
 	case *raft.RequestPreVoteRequest:
 		req.LastLogTerm = r.candidateTerm(req.LastLogIndex, req.LastLogTerm)
-		r.wire.deliver(rpc)
+		r.wire.offer(rpc)
 	default:
-		r.wire.deliver(rpc)
+		r.wire.offer(rpc)
 	}
 	if err != nil {
 		rpc.Respond(nil, err)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/botnode/botnode/consensus/store"
 	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/network/memnet"
 	"github.com/botnode/botnode/internal/testkit/simtest"
@@ -26,22 +27,45 @@ func (l delayedLog) StoreLogs(logs []*raft.Log) error {
 	return l.LogStore.StoreLogs(logs)
 }
 
+// delayedVote is a store for the term and the vote whose writes take as long as delay says.
+type delayedVote struct {
+	raft.StableStore
+	delay func() time.Duration
+}
+
+func (v delayedVote) Set(key, value []byte) error {
+	time.Sleep(v.delay())
+	return v.StableStore.Set(key, value)
+}
+
+func (v delayedVote) SetUint64(key []byte, value uint64) error {
+	if string(key) == keyTerm {
+		time.Sleep(v.delay())
+	}
+	return v.StableStore.SetUint64(key, value)
+}
+
 // slowDisks is a cluster whose disks can be slowed down.
 type slowDisks struct {
 	*cluster
-	delays sync.Map // by id
+	// delays are those of the appends, and voteDelays those of the term and the vote, by id.
+	delays, voteDelays sync.Map
+}
+
+func delayOf(delays *sync.Map, id string) func() time.Duration {
+	return func() time.Duration {
+		stored, _ := delays.Load(id)
+		d, _ := stored.(time.Duration)
+		return d
+	}
 }
 
 func withSlowDisks(t *testing.T, voters int, tune func(*Options)) *slowDisks {
 	c := new(slowDisks)
 	c.cluster = newCluster(t, voters, func(o *Options) {
 		id := o.ID
-		delay := func() time.Duration {
-			stored, _ := c.delays.Load(id)
-			d, _ := stored.(time.Duration)
-			return d
-		}
-		o.wrapLog = func(inner raft.LogStore) raft.LogStore { return delayedLog{inner, delay} }
+		o.wrapLog = func(inner raft.LogStore) raft.LogStore { return delayedLog{inner, delayOf(&c.delays, id)} }
+		o.WrapStore = func(s *store.Store) { s.Vote = delayedVote{s.Vote, delayOf(&c.voteDelays, id)} }
 		if tune != nil {
 			tune(o)
 		}
@@ -178,6 +202,25 @@ func TestHungLeaderEndsOnceAnotherCanLead(t *testing.T) {
 			t.Fatalf("it has ended although it is needed: %v", <-fatal)
 		}
 		c.Start(away.id)
+		wait.Until(t, "it ends", func() bool { return len(fatal) > 0 })
+	})
+}
+
+// The request that shows that the others go on comes behind one that raft can't take.
+func TestHungFollowerEndsOnceAnotherReplacesIt(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		fatal := make(chan error, 3)
+		c := newCluster(t, 3, func(o *Options) { o.Fatal = func(err error) { fatal <- err } })
+		l, away := c.Leader(), c.Follower()
+		c.Kill(away, true)
+		defer c.Follower().disk.hangs()()
+		l.Propose([]byte("a 1"))
+		time.Sleep(3 * l.Raft.opts.StoreTimeout)
+		if len(fatal) > 0 {
+			t.Fatalf("it has ended although it is needed: %v", <-fatal)
+		}
+		c.Start(away.id)
+		c.commit("b 1")
 		wait.Until(t, "it ends", func() bool { return len(fatal) > 0 })
 	})
 }

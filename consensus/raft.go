@@ -132,7 +132,7 @@ func (r *Raft) start() error {
 	r.store.Follow(r.liveCommit)
 	r.sizes = newLogSizes(guarded, r.store.Waste(), r.snapshots.noteProgress)
 	r.parallel = &parallelLog{LogStore: r.sizes, needsFollower: r.needsFollower}
-	stable := &guardedStable{g, r.store.Vote}
+	stable := &guardedStable{g, timedVote{r.store.Vote, r}}
 	r.commits = &commitKeeper{r: r, history: history{r.store, stable}}
 	r.logs = newLogCache(tailLog{committedLog{r.parallel, r.commits}, r.store.Snapshots.Newest}, r.opts.CacheBytes)
 	r.fsm = &machineFSM{

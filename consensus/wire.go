@@ -110,6 +110,19 @@ func (w *wire) deliver(rpc raft.RPC) {
 	}
 }
 
+var errBusy = errors.New("this node's Raft loop is busy, probably with a write to its disk")
+
+// offer is deliver for a request whose sender waits only for the timeout, and refuses the request after that. While the
+// disk hangs, the first request would otherwise hold up all later ones, which may show that this node isn't needed.
+func (w *wire) offer(rpc raft.RPC) {
+	select {
+	case w.rpcs <- rpc:
+	case <-time.After(w.timeout):
+		rpc.Respond(nil, errBusy)
+	case <-w.done:
+	}
+}
+
 // dispatch hands a request to raft's main loop, and waits for the answer. It reports false if the wire is closed first.
 func (w *wire) dispatch(command any) (raft.RPCResponse, bool) {
 	answer := make(chan raft.RPCResponse, 1)
@@ -152,7 +165,7 @@ func (w *wire) SetHeartbeatHandler(f func(raft.RPC)) {
 			f(rpc)
 			return
 		}
-		w.deliver(rpc)
+		w.offer(rpc)
 	})
 }
 
@@ -266,18 +279,6 @@ func (w *wire) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 				break
 			}
 		}
-	}
-	return err
-}
-
-// RequestVote asks for a vote.
-func (w *wire) RequestVote(id raft.ServerID, target raft.ServerAddress,
-	req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse,
-) error {
-	sent := time.Now()
-	err := w.request(func() error { return w.NetworkTransport.RequestVote(id, target, req, resp) })
-	if err == nil {
-		w.voted(time.Since(sent))
 	}
 	return err
 }
