@@ -83,6 +83,9 @@ func (d *delivery) advanceClock() { d.pace.clock.advance(d.host.at, d.needsRealS
 func (d *delivery) needsRealSpeed() bool {
 	clock := d.pace.clock
 	if d.addons.reportEvents() {
+		if len(clock.working) == 1 {
+			return !clock.meetsOverlong()
+		}
 		return !clock.overlapAnyway(clock.working)
 	}
 	var working []workingEvent

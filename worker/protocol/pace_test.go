@@ -168,6 +168,48 @@ func TestNewQuestionsOfAChatBotWaitBriefly(t *testing.T) {
 	}
 }
 
+// Each command takes 6.7 s, so those that come 5 s apart overlap.
+func TestCommandsThatOverlapLateSpeedTheReplayUp(t *testing.T) {
+	const outage = 30 * time.Second
+	r := newOutage(link.Settings{Pace: true})
+	said := 0
+	for end := r.now + outage; r.now < end; said++ {
+		r.say()
+		r.run(5 * time.Second)
+	}
+	p := r.login(link.Message{}, 6700*ms)
+	p.tick = 50 * ms
+	for back := r.now; len(r.began) < said; said++ {
+		if r.now-back >= outage {
+			t.Fatalf("the bot is still behind; the events have begun at %v", r.beginnings())
+		}
+		r.say()
+		p.pass(5 * time.Second)
+	}
+}
+
+// The slow command would have ended before the first ticket was opened.
+func TestSlowCommandDoesNotMakeLaterOnesOverlap(t *testing.T) {
+	const slowWork, ticketWork = 8 * time.Second, 2 * time.Second
+	r := newOutage(link.Settings{Pace: true})
+	for _, gap := range []time.Duration{slowWork + time.Second, 3 * time.Second, time.Second} {
+		r.say()
+		r.run(gap)
+	}
+	p := r.login(link.Message{}, slowWork)
+	p.workOf = func(n int) time.Duration {
+		if n == 1 {
+			return slowWork
+		}
+		return ticketWork
+	}
+	p.tick = 50 * ms
+	p.pass(slowWork)
+	if got := r.beginnings(); len(got) != 3 || got[2]-got[1] < ticketWork {
+		t.Errorf("the events begin at %v", got)
+	}
+}
+
 // A ticket takes 2 s, and one is opened every 3 s. The bot also spends 30 ms on each of ten messages a second.
 func TestChatBesideCommandsDoesNotMakeThemOverlap(t *testing.T) {
 	const ticketEvery, ticketWork = 30, 2 * time.Second

@@ -50,6 +50,9 @@ type replayClock struct {
 
 	// working are the events that have begun by this clock, and may have work left.
 	working []workingEvent
+	// overlong is the last event that has stopped counting, unless it is idle by now. Its until is put off by each jump
+	// of the clock. If it still works then, it would have met the newer events without a replay too.
+	overlong *workingEvent
 	// limitedUntil is when the rate limits end that the replay has used up.
 	limitedUntil Time
 	// shifts has, for a shard whose events come later in the journal than newer ones of other shards, how much later
@@ -89,6 +92,11 @@ func (k *replayClock) advance(at Moment, needsRealSpeed func() bool) {
 	}
 	k.reading = moved
 	k.readAt = at.Now
+	for _, e := range k.working {
+		if at.Now >= e.until {
+			k.overlong = &e
+		}
+	}
 	k.working = slices.DeleteFunc(k.working, func(e workingEvent) bool { return at.Now >= e.until })
 
 	k.speed = 1
@@ -120,6 +128,12 @@ func (k *replayClock) overlapAnyway(working []workingEvent) bool {
 	return lasting != 1 && !isCausedByReplay
 }
 
+// meetsOverlong reports whether the overlong event would still be at work at the clock's reading. An add-on doesn't
+// watch an event for ever, so one that is twice as old may have ended unreported.
+func (k *replayClock) meetsOverlong() bool {
+	return k.overlong != nil && k.readAt >= k.overlong.until && k.readAt < k.overlong.began+2*longestWork
+}
+
 // turnTo prepares the clock for the next event: it jumps to that event if no event has work left, and else shifts the
 // event's shard if that is far behind. The clock has just been advanced.
 func (k *replayClock) turnTo(shard fsm.ShardKey, sentAt unixTime) {
@@ -127,6 +141,9 @@ func (k *replayClock) turnTo(shard fsm.ShardKey, sentAt unixTime) {
 		return
 	}
 	if len(k.working) == 0 {
+		if k.overlong != nil {
+			k.overlong.until += (sentAt - k.reading).Abs()
+		}
 		k.reading = sentAt
 		k.shifts = nil
 		k.greatestShift = 0
@@ -153,6 +170,9 @@ func (k *replayClock) dueAt(shard fsm.ShardKey, sentAt unixTime) Time {
 	if k.speed == 1 && k.limitedUntil > now {
 		due = max(due, min(k.limitedUntil+ahead, k.reading+ahead+k.firstLag()))
 	}
+	if k.overlong != nil && k.overlong.until > now {
+		due = min(due, k.overlong.until)
+	}
 	for _, e := range k.working {
 		due = min(due, e.until)
 		if now < e.began+briefWork && len(k.working) > 1 {
@@ -169,6 +189,9 @@ func (k *replayClock) noteBegun(pos uint64, now Time) {
 
 // noteIdle records that the events at some positions have no work left.
 func (k *replayClock) noteIdle(positions []uint64) {
+	if k.overlong != nil && slices.Contains(positions, k.overlong.pos) {
+		k.overlong = nil
+	}
 	k.working = slices.DeleteFunc(k.working, func(e workingEvent) bool { return slices.Contains(positions, e.pos) })
 }
 

@@ -92,7 +92,7 @@ func TestRerunsThatWaitAreFound(t *testing.T) {
 		r.m.View(func(_ uint64, s *fsm.State) { e = p.copy.OldestWaitingRerun(s) })
 		return e
 	}
-	p.pass(31 * time.Second)
+	p.pass(11 * time.Second)
 	if len(r.began) == events || r.worker().Read != events {
 		t.Fatalf("%d events have begun again, and %d are read", len(r.began), r.worker().Read)
 	}
