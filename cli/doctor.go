@@ -67,6 +67,11 @@ func (d *doctor) fail(name, hint, format string, args ...any) {
 		doctorCheck{Name: name, Message: fmt.Sprintf(format, args...), Hint: d.a.withProgramName(hint)})
 }
 
+func (d *doctor) note(p api.Problem, st *api.Status) {
+	message := string(withBotName(p.Message, st))
+	d.record(d.a.style.dim("note"), doctorCheck{Name: p.Code, OK: true, Message: message, Hint: p.Hint})
+}
+
 func (d *doctor) record(label painted, c doctorCheck) {
 	d.checks = append(d.checks, c)
 	if d.quiet {
@@ -117,11 +122,14 @@ func (d *doctor) examine(ctx context.Context, client *api.Client) error {
 			"the node runs version %s, but this command is version %s", orDash(st.Version), orDash(d.a.version))
 	}
 	for _, p := range st.Problems { // listed before the readiness, because problems explain it
+		if p.Code == "rules_held" { // the manual advises waiting here, until the new version has proved itself
+			d.note(p, &st)
+			continue
+		}
 		d.fail(p.Code, p.Hint, "%s", withBotName(p.Message, &st))
 	}
 	for _, n := range st.Notes {
-		message := string(withBotName(n.Message, &st))
-		d.record(d.a.style.dim("note"), doctorCheck{Name: n.Code, OK: true, Message: message, Hint: n.Hint})
+		d.note(n, &st)
 	}
 	missing, err := client.Ready(ctx)
 	switch {
