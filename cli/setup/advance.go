@@ -9,6 +9,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/base/plural"
 	"github.com/botnode/botnode/internal/hosts/project"
 	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/workerfiles/filekind"
@@ -154,6 +155,9 @@ func (r *run) startBot(ctx context.Context, s step) error {
 
 // finishMove has the user stop the old bot, and then plans and takes the remaining steps.
 func (r *run) finishMove(ctx context.Context, done *plan) (*plan, error) {
+	if err := r.checkBeforeStop(ctx, done); err != nil {
+		return done, err
+	}
 	r.printf("\nAll is installed. Now stop the old bot; it is offline from then until its data is copied.\n")
 	for _, each := range done.problems {
 		r.printf("  %s\n", each.cure)
@@ -166,4 +170,23 @@ func (r *run) finishMove(ctx context.Context, done *plan) (*plan, error) {
 		return done, err
 	}
 	return r.round(ctx)
+}
+
+// checkBeforeStop finds what the next plan would refuse, while the old bot still answers.
+func (r *run) checkBeforeStop(ctx context.Context, done *plan) error {
+	if len(done.steps) > 0 { // they have changed what a look finds
+		now, err := r.look(ctx)
+		if err != nil {
+			return err
+		}
+		if p := makePlan(now); p.obstacles() > 0 {
+			r.printPlan(&plan{problems: p.problems[:p.obstacles()]})
+			err := fmt.Errorf("%w: %s to mend first", errs.ErrRefused, plural.Of(p.obstacles(), "problem"))
+			return errs.WithHint(err, "leave the old bot running, and run the same command again")
+		}
+	}
+	if r.From == nil {
+		return nil
+	}
+	return r.From.checkLinks(ctx, r.bot.data)
 }

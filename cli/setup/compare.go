@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -17,6 +18,9 @@ import (
 
 // manyFiles is the number of data files from which a folder is replicated although the release has other files in it.
 const manyFiles = 20
+
+// dockerFile matches the files that say how Docker runs the bot.
+var dockerFile = regexp.MustCompile(`^((docker-)?compose(\.\w+)?\.ya?ml|Dockerfile|\.dockerignore)$`)
 
 // comparison is a source's files, as far as they aren't dependencies, beside a release.
 type comparison struct {
@@ -119,7 +123,7 @@ func (c *comparison) isData(f fileInfo) bool {
 		return false
 	case kind.Is(filekind.Database):
 		return true
-	case c.isSame[f.name], kind.Is(filekind.BuildFolder):
+	case c.isSame[f.name], kind.Is(filekind.BuildFolder), dockerFile.MatchString(f.name):
 		return false
 	case kind.Is(filekind.EnvVariant), slices.Contains([]string{".env", ".pem", ".crt"}, path.Ext(f.name)):
 		return c.isOfServer

@@ -28,7 +28,7 @@ type dataCopy struct {
 	overriding []string
 	// unreadable says why the source couldn't be listed. It may have data all the same.
 	unreadable error
-	// isSaved says that pm2 has saved the bot with this folder, so that the copy has variables too.
+	// isSaved says that pm2 or Docker has the bot with this folder, so that the copy has variables too.
 	isSaved bool
 }
 
@@ -94,13 +94,22 @@ func (r *run) findCopies(ctx context.Context, f *facts) []*dataCopy {
 			isOfNode := hasDeployed && dir == m.instance.BotDir()
 			// The folder of --from isn't read twice, since a running bot would make it look like another copy.
 			if folder := (&Folder{Host: m.host, Dir: dir}); !isOfNode && folder.String() != r.from() {
-				c := r.bot.readCopy(ctx, folder)
-				c.isSaved = r.hasSavedBot(f, m, dir)
-				add(c)
+				add(r.readHostsCopy(ctx, f, m, folder))
 			}
 		}
 	}
 	return copies
+}
+
+// readHostsCopy reads a folder that a look has found, with the volumes of its container.
+func (r *run) readHostsCopy(ctx context.Context, f *facts, m *machine, folder *Folder) *dataCopy {
+	docker, err := folder.readProject(ctx, f.notBots())
+	if err != nil {
+		return &dataCopy{source: folder, unreadable: err}
+	}
+	c := r.bot.readCopy(ctx, folder)
+	c.isSaved = docker.app != nil || r.hasSavedBot(f, m, folder.Dir)
+	return c
 }
 
 // settingsFile matches a line of scripts/search.sh. Its group is the bot's folder.
@@ -137,7 +146,7 @@ func (r *run) printCopies(copies []*dataCopy) {
 			r.printf("       %s: %s\n", name, r.SizeAndAge(sum.bytes, sum.changed))
 		}
 		if c.isSaved {
-			r.printf("       pm2's saved command and variables\n")
+			r.printf("       the variables that the bot has run with\n")
 		}
 	}
 }

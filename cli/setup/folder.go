@@ -42,6 +42,7 @@ type botFolder struct {
 	serverToken string       // the bot's token on the old server
 	envFile     envfile.File // the .env that goes live
 	former      former
+	docker      dockerProject // of the folder of --from
 }
 
 // readBotFolder returns an error only if it can't read the old server, or if --files or --leave is wrong.
@@ -208,7 +209,7 @@ func (b *botFolder) findServerToken(ctx context.Context) error {
 // envFileNote says what a bot needs that got the values of its .env from systemd, Docker or a shell. It returns "" if
 // no .env is sent.
 func (b *botFolder) envFileNote() string {
-	if !slices.Contains(b.secretFiles, dotEnv) {
+	if !slices.Contains(b.secretFiles, dotEnv) || b.docker.app != nil { // the container's variables come along
 		return ""
 	}
 	cure := "botnode env import .env"

@@ -37,7 +37,7 @@ type former struct {
 	err error
 	// origin names for people where the app is from.
 	origin string
-	// isSaved says that the origin is a host's saved list.
+	// isSaved says that the origin is a host's saved list, or a container.
 	isSaved bool
 	// file is the name of this folder's ecosystem file, or "".
 	file string
@@ -64,12 +64,15 @@ type pm2Reading struct {
 	err  error
 }
 
-// readFormer also gives the run its command, if it has none.
-func (r *run) readFormer(ctx context.Context) (f former, err error) {
+// readFormer also gives the run its command, if it has none. ofContainer, unless nil, takes the place of pm2's app.
+func (r *run) readFormer(ctx context.Context, ofContainer *pm2.App) (f former, err error) {
 	if r.pm2.proposesCommand = r.pm2.proposesCommand || len(r.Command) == 0; r.pm2.proposesCommand {
 		r.Command = nil
 	}
-	if r.readsPM2() {
+	if ofContainer != nil {
+		f = former{app: ofContainer, isSaved: true, token: ofContainer.Token}
+		f.origin = "Docker on " + r.From.Host.String()
+	} else if r.readsPM2() {
 		if r.From != nil {
 			if f, err = r.readSaved(ctx); err != nil {
 				return f, err
@@ -103,11 +106,8 @@ func (r *run) readsPM2() bool {
 
 // readSaved reads the bot's entry on the host of --from.
 func (r *run) readSaved(ctx context.Context) (f former, err error) {
-	if err := ssh.Greet(ctx, r.From.Host); err != nil {
-		return f, fmt.Errorf("--from: %w", err)
-	}
 	args := []string{r.From.Dir, r.PM2App}
-	for _, entry := range (&facts{known: *r.secrets, request: r.Options}).notBots() {
+	for _, entry := range r.notBots() {
 		if other, ok := strings.CutPrefix(entry, nodeName(r.From.Host)+":"); ok {
 			args = append(args, other)
 		}

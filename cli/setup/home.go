@@ -151,6 +151,6 @@ func (r *run) awaitHome(ctx context.Context, via *machine) error {
 			return err
 		}
 		err = fmt.Errorf("%w: the bot's home, %s, isn't ready to run it", errs.ErrNotHealthy, home.host)
-		return errs.WithHint(err, hintJournal(home))
+		return errs.WithHint(askForCauses(ctx, r.client(via), err), hintJournal(home))
 	})
 }

@@ -57,7 +57,9 @@ func (r *run) look(ctx context.Context) (*facts, error) {
 		f.hasExport = err == nil
 		return f, ctx.Err()
 	}
+	all.Go(func() { f.probeDiscord(ctx) })
 	probePorts(ctx, f.wanted())
+	all.Wait()
 	if err := r.lookAtMove(ctx, f); err != nil {
 		return nil, err
 	}

@@ -36,6 +36,7 @@ type machine struct {
 	addrs              []string   // of its network interfaces
 	listeners          []string   // the ports on which a program listens
 	unreached          []*machine // the wanted hosts whose cluster port it can't reach
+	noDiscord          string     // why it can't reach Discord, or ""
 	oldBot
 
 	used     []usedInstance

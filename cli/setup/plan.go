@@ -112,6 +112,7 @@ func makePlan(f *facts) *plan {
 			p.known.Export)
 	}
 	p.checkHosts()
+	p.checkDiscord()
 	if !p.knowsEnough() || !p.isSameKindOfBot() {
 		return &p.plan
 	}

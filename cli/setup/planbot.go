@@ -93,7 +93,9 @@ func (p *planner) planFirstDeploy() {
 		p.refuse(cmp.Or(errs.Hint(b.err), "run this command in the bot's folder"), "%v", b.err)
 		return
 	}
+	p.planProject()
 	if p.worksInAdvance() && p.isInstalledInAdvance() {
+		p.accountForFiles() // the data may have outgrown a limit since
 		return
 	}
 	if p.checkChoice() {

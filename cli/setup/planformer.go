@@ -90,9 +90,9 @@ func (p *planner) planApp(f *former) {
 	if len(parts) > 0 {
 		p.add(step{action: carryOver}, "from %s in %s: set %s", app.Name, f.origin, strings.Join(parts, "; "))
 	}
-	if f.isSaved {
+	if f.isSaved && p.bot.docker.app == nil {
 		p.note("%s has what ran there, so no ecosystem file is read", f.origin)
-	} else if p.request.From != nil {
+	} else if !f.isSaved && p.request.From != nil {
 		p.note("pm2 has saved no entry for %s, so this folder's %s counts; check that it has no values for tests",
 			p.request.From, f.file)
 	}
@@ -115,7 +115,7 @@ func (p *planner) planApp(f *former) {
 		return !isSet
 	}
 	if both := slices.DeleteFunc(p.bot.envFile.Names(), isNoVariable); len(both) > 0 {
-		p.note(".env has %s too. As under pm2, a variable goes over .env, until `botnode env unset NAME`",
+		p.note(".env has %s too. As before, a variable goes over .env, until `botnode env unset NAME`",
 			strings.Join(both, ", "))
 	}
 	if len(f.inClear) > 0 && p.bot.packed != nil && p.bot.packed.Set.Get(f.file) != nil {

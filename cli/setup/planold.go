@@ -56,17 +56,20 @@ func (p *planner) checkOldBot(where, id string, old *oldBot, seen map[string]boo
 			p.note("`pm2 restart all` on %s would start the old bot; once the cluster runs the bot, %s", where, cure)
 		}
 	}
-	i := slices.IndexFunc(old.rivals, func(r rival) bool { return !r.underPM2 || !runsUnderPM2 })
-	if i < 0 || !isNew(old.rivals[i].pid+old.rivals[i].folder) {
-		return
+	// Each program is named, or the second would be refused only after the stop of the first.
+	for _, r := range old.rivals {
+		isNamed := r.underPM2 && runsUnderPM2 || r.inContainer && !isNew(id+r.cure())
+		if isNamed || !isNew(r.pid+r.folder) || !isNew("process "+entryName(id, r.folder, r.name)) {
+			continue
+		}
+		what := fmt.Sprintf("the bot still runs on %s, as process %s in %s", where, r.pid, r.folder)
+		if p.startsBot() {
+			p.refuse(r.cure(), both, what, notBotHint(id, r.folder, r.name))
+		} else {
+			p.note("%s; %s; %s", what, r.cure(), notBotHint(id, r.folder, r.name))
+		}
 	}
-	first := old.rivals[i]
-	what := fmt.Sprintf("the bot still runs on %s, as process %s in %s", where, first.pid, first.folder)
-	if p.startsBot() {
-		p.refuse(first.cure(), both, what, notBotHint(id, first.folder, first.name))
-	} else {
-		p.note("%s; %s; %s", what, first.cure(), notBotHint(id, first.folder, first.name))
-	}
+	p.noteContainers(where, old, isNew)
 }
 
 // checkChoice refuses until it is known which copy of the bot's data goes live. It reports whether that is known.
@@ -121,14 +124,14 @@ func (c *dataCopy) putCommand(system string) string {
 	if len(paths) == 0 {
 		paths = c.present(c.secretFiles)
 	}
-	if len(paths) == 0 {
+	folder, isRemote := c.source.(*Folder)
+	if len(paths) == 0 || isRemote && len(folder.mounts) > 0 {
 		return "botnode files put PATH --from FILE"
 	}
 	if system == "windows" {
 		return c.putInPowerShell(paths)
 	}
 	var commands []string
-	folder, isRemote := c.source.(*Folder)
 	if isRemote {
 		fetch := "ssh " + loginOf(folder) + " " + shellword.Quote(c.tarLine(folder, paths))
 		commands = []string{"old=$(mktemp -d)", fetch + ` | tar -xf - -C "$old"`}

@@ -88,6 +88,13 @@ func TestThePlanOfAMove(t *testing.T) {
 			cure: asMe + "systemctl --user disable --now bot.service"},
 		{name: "a name like an option", changes: []change{lists("user starts -H.service")},
 			cure: asMe + "systemctl --user disable --now -- -H.service"},
+		{name: "a container that restarts by itself", changes: []change{lists("docker starts bot-1")},
+			cure: "log in there as root, and run: docker update --restart=no bot-1 && docker stop bot-1",
+			has:  "the volumes and variables of the container bot-1 on a stay behind"},
+		{name: "a stopped container", changes: []change{lists("docker stopped bot-1")}, has: "`docker compose up` on a"},
+		{name: "each program is named before the stop of any", changes: []change{on("a", func(m *machine) {
+			m.rivals = []rival{{pid: "7", name: "bot.js"}, {pid: "8", name: "bot.js"}, {pid: "9", name: "web.js"}}
+		})}, cure: rival{pid: "7"}.cure() + "\n" + rival{pid: "9"}.cure()},
 		{name: "a disabled unit", changes: []change{lists("system stopped bot.service")}},
 		{name: "on the host of --from", cure: asMe + "pm2 save --force", has: "reboot of old",
 			changes: []change{from("old:bot"), func(f *facts) { f.oldAtFrom = listed("saved starts bot") }}},

@@ -57,9 +57,18 @@ func (r *run) readBot(ctx context.Context) (err error) {
 	return r.adoptEarlierProject()
 }
 
-// readFolder first reads what pm2 knows, since that may have the command.
-func (r *run) readFolder(ctx context.Context) (*botFolder, error) {
-	underPM2, err := r.readFormer(ctx)
+// readFolder first reads what Docker and pm2 know, since the one may have the data, and the other the command.
+func (r *run) readFolder(ctx context.Context) (_ *botFolder, err error) {
+	var docker dockerProject
+	if r.From != nil {
+		if err := ssh.Greet(ctx, r.From.Host); err != nil {
+			return nil, fmt.Errorf("--from: %w", err)
+		}
+		if docker, err = r.From.readProject(ctx, r.notBots()); err != nil {
+			return nil, err
+		}
+	}
+	underPM2, err := r.readFormer(ctx, docker.app)
 	if err != nil {
 		return nil, err
 	}
@@ -68,9 +77,12 @@ func (r *run) readFolder(ctx context.Context) (*botFolder, error) {
 		return nil, err
 	}
 	b.former = underPM2
+	b.docker = docker
 	b.isSaved = underPM2.isSaved
 	return b, nil
 }
+
+func (r *run) notBots() []string { return (&facts{known: *r.secrets, request: r.Options}).notBots() }
 
 func (r *run) readProject() (err error) {
 	r.file, err = project.Read(r.Dir)

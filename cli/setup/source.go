@@ -108,6 +108,8 @@ type Folder struct {
 	Dir  string
 	// usesSudo says that list has read the folder through sudo.
 	usesSudo bool
+	// mounts are the volumes of the bot's container. They count as parts of the folder: see mounts.go.
+	mounts []mount
 }
 
 // folderForm matches [USER@]HOST[:PORT]:DIR. A host has colons only between brackets.
@@ -142,7 +144,8 @@ func (f *Folder) run(ctx context.Context, s ssh.Script, input string) error {
 	return nil
 }
 
-func (f *Folder) list(ctx context.Context) (files []fileInfo, err error) {
+// listOwn, sumsOfOwn and loadOwn disregard the mounts.
+func (f *Folder) listOwn(ctx context.Context) (files []fileInfo, err error) {
 	if err := ssh.Greet(ctx, f.Host); err != nil {
 		return nil, fmt.Errorf("--from: %w", err)
 	}
@@ -164,9 +167,7 @@ func (f *Folder) list(ctx context.Context) (files []fileInfo, err error) {
 	return files, nil
 }
 
-// sums returns the SHA-256 of files, by their names. It lacks those that can't be read, or whose names sha256sum has
-// to escape.
-func (f *Folder) sums(ctx context.Context, names []string) (map[string]string, error) {
+func (f *Folder) sumsOfOwn(ctx context.Context, names []string) (map[string]string, error) {
 	var input strings.Builder
 	for _, name := range names {
 		input.WriteString("./" + name + "\x00")
@@ -195,18 +196,23 @@ func (f *Folder) look(ctx context.Context, text, input string) (string, error) {
 	return out.text.String(), err
 }
 
-func (f *Folder) load(ctx context.Context, paths []string) (fileset.Set, error) {
-	if len(paths) == 0 {
-		return fileset.Set{}, nil
-	}
+// withPaths returns the arguments of scripts/links.sh.
+func (f *Folder) withPaths(paths []string) []string {
 	args := []string{f.Dir}
 	for _, name := range paths {
 		args = append(append(args, name), fileset.Journals(name)...)
 	}
+	return args
+}
+
+func (f *Folder) loadOwn(ctx context.Context, paths []string) (fileset.Set, error) {
+	if len(paths) == 0 {
+		return fileset.Set{}, nil
+	}
 	archive, w := io.Pipe()
 	done := make(chan error, 1)
 	go func() {
-		done <- f.run(ctx, ssh.Script{Text: script("fetch"), Args: args, Stdout: w}, "")
+		done <- f.run(ctx, ssh.Script{Text: script("links", "fetch"), Args: f.withPaths(paths), Stdout: w}, "")
 		_ = w.Close() // it can't fail
 	}()
 	set, err := filetar.Read(archive, fileset.Set{}, fileset.MaxBytes)

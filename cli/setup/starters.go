@@ -8,7 +8,7 @@ import (
 	"github.com/botnode/botnode/internal/base/shellword"
 )
 
-// This file reads what pm2 and systemd know of the bot, and says how to keep them from starting it.
+// This file reads what pm2, systemd and Docker know of the bot, and says how to keep them from starting it.
 
 // oldBot is what a machine has of the bot outside of a cluster.
 type oldBot struct {
@@ -22,6 +22,8 @@ type oldBot struct {
 type rival struct {
 	pid, name, folder string
 	underPM2          bool
+	// inContainer says that name is that of a Docker container, and folder that of its project on the host.
+	inContainer bool
 }
 
 // The lists in which scripts/starters.sh finds the bot.
@@ -31,6 +33,7 @@ const (
 	pm2Former   = "former" // the list before the last `pm2 save`, which starts nothing
 	systemUnits = "system"
 	userUnits   = "user"
+	containers  = "docker"
 )
 
 // The states of a starter.
@@ -40,7 +43,7 @@ const (
 	stateScheduled = "scheduled"
 )
 
-// starter is an entry in a list of pm2, or a unit of systemd.
+// starter is an entry in a list of pm2, a unit of systemd, or a container.
 type starter struct {
 	list, user string
 	pm2Home    string // "" for the user's usual one
@@ -56,7 +59,8 @@ func readOldBot(output string) (old oldBot) {
 		line = strings.TrimSuffix(line, "\n")
 		if words := strings.SplitN(line, "\t", 5); len(words) == 5 && words[0] == "rival" {
 			old.rivals = append(old.rivals, rival{
-				pid: words[1], underPM2: words[2] == "pm2", name: words[3], folder: words[4],
+				pid: words[1], underPM2: words[2] == "pm2", inContainer: words[2] == containers,
+				name: words[3], folder: words[4],
 			})
 		}
 		if words := strings.SplitN(line, "\t", 7); len(words) == 7 && words[0] == "starter" {
@@ -121,6 +125,8 @@ func (s starter) danger(where string) string {
 		return fmt.Sprintf("pm2 starts the bot on %s by a schedule, as %s in %s", where, s.name, s.folder)
 	case s.list == pm2Daemon:
 		return fmt.Sprintf("the bot still runs on %s under pm2, as %s in %s", where, s.name, s.folder)
+	case s.list == containers:
+		return fmt.Sprintf("Docker runs the bot on %s, or would start it again, as %s of %s", where, s.name, s.folder)
 	case s.list == pm2Saved:
 		return fmt.Sprintf("pm2 would start the bot again at a reboot of %s, as %s in %s", where, s.name, s.folder)
 	}
@@ -137,6 +143,8 @@ func (o *oldBot) cureOf(s starter, keep bool) string {
 	loaded := o.listBeside(s, pm2Daemon)
 	hasOthers := slices.ContainsFunc(o.listBeside(s, pm2Saved), func(other starter) bool { return other.name == "" })
 	switch {
+	case s.list == containers:
+		return cureOfContainer(s.name)
 	case s.list == systemUnits:
 		commands = []string{"systemctl disable --now " + name}
 	case s.list == userUnits:
@@ -163,8 +171,17 @@ func (o *oldBot) listBeside(s starter, list string) []starter {
 	})
 }
 
+// cureOfContainer keeps the container, by which the next run finds its volumes and variables.
+func cureOfContainer(name string) string {
+	return fmt.Sprintf("log in there as root, and run: docker update --restart=no %[1]s && docker stop %[1]s",
+		operand(name))
+}
+
 // cure is for a process whose entry hasn't been found.
 func (r rival) cure() string {
+	if r.inContainer {
+		return cureOfContainer(r.name)
+	}
 	if r.underPM2 {
 		return "stop it there, also for the next boot: pm2 stop NAME && pm2 save"
 	}

@@ -184,11 +184,12 @@ func (r *run) awaitVoters(ctx context.Context, at *machine, chosen func(api.Node
 			return err
 		}
 		if st.Leader == nil || !slices.ContainsFunc(st.Nodes, chosen) {
-			return fmt.Errorf("%w: the node on %s has no leader", errs.ErrNotHealthy, at.host)
+			return withCauses(fmt.Errorf("%w: the node on %s has no leader", errs.ErrNotHealthy, at.host), &st)
 		}
 		for _, n := range st.Nodes {
 			if chosen(n) && (!n.Voter || !hasCaughtUp(n)) {
-				return fmt.Errorf("%w: the node %s is down, or hasn't caught up", errs.ErrNotHealthy, n.ID)
+				err := fmt.Errorf("%w: the node %s is down, or hasn't caught up", errs.ErrNotHealthy, n.ID)
+				return withCauses(err, &st)
 			}
 		}
 		return nil
@@ -225,7 +226,8 @@ func (r *run) awaitSpares(ctx context.Context, at *machine) error {
 			isInstalling := i >= 0 && copies[i].Obstacle == api.WorkerInstalling
 			mayYetOffer := i < 0 && time.Since(begun) < startWait // a node that has just started offers a copy soon
 			if isInstalling || mayYetOffer {
-				return fmt.Errorf("%w: the node %s is still installing the bot", errs.ErrNotHealthy, n.ID)
+				err := fmt.Errorf("%w: the node %s is still installing the bot", errs.ErrNotHealthy, n.ID)
+				return withCauses(err, &st)
 			}
 		}
 		return nil

@@ -200,6 +200,7 @@ func putFiles(ctx context.Context, client *api.Client, set fileset.Set, replaces
 	err = try(ctx, workerWait, func(ctx context.Context) (err error) {
 		if now, err = client.Files().Summary(ctx); err == nil && now.PutWaits {
 			err = fmt.Errorf("%w: the files wait for the end of the bot's process", errs.ErrNotReady)
+			err = askForCauses(ctx, client, err)
 		}
 		return err
 	})

@@ -141,12 +141,12 @@ func notRunning(st *api.Status, restored, inGo bool) error {
 		return nil
 	}
 	if state != api.WorkerActive && !inGo {
-		return fmt.Errorf("%w: the bot doesn't run", errs.ErrNotHealthy)
+		return withCauses(fmt.Errorf("%w: the bot doesn't run", errs.ErrNotHealthy), st)
 	}
 	// The other shards of a large bot follow at the pace that Discord allows.
 	isConnected := func(b api.Bot) bool { return b.Manual || b.ShardsByState["ready"]+b.ShardsByState["manual"] > 0 }
 	if !slices.ContainsFunc(st.Bots, isConnected) {
-		return fmt.Errorf("%w: the bot isn't connected to Discord", errs.ErrNotHealthy)
+		return withCauses(fmt.Errorf("%w: the bot isn't connected to Discord", errs.ErrNotHealthy), st)
 	}
 	return nil
 }

@@ -14,6 +14,9 @@ RUN npm ci --omit=dev
 # Copy worker.Dockerfile.dockerignore too, or this puts .env and botnode-data, with their secrets, into the image.
 # Pass the variables with `docker run --env-file .env`.
 COPY . .
+# For worker.compose.yaml: the paths that the bot writes become links into the volume.
+ARG FILES
+RUN for path in $(echo "$FILES" | tr , ' '); do rm -rf "$path" && ln -s "/data/$path" "$path" || exit 1; done
 
 USER 65532:65532
 ENV BOTNODE_DATA_DIR=/data

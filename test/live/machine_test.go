@@ -31,6 +31,9 @@ func TestMemory(t *testing.T) { boot(t, "memory") }
 // TestDocker runs the containers of deploy/docker and one of the image alone.
 func TestDocker(t *testing.T) { boot(t, "docker") }
 
+// TestCompose runs an owner's bot with the manual's compose file, and moves one from Compose with `botnode setup`.
+func TestCompose(t *testing.T) { boot(t, "compose") }
+
 // boot starts a machine that runs a script of testdata. Each check of the script is a subtest.
 func boot(t *testing.T, script string) {
 	t.Parallel()

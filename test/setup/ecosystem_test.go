@@ -57,7 +57,7 @@ func TestMoveWithAnEcosystemFile(t *testing.T) {
 	// A first start with the laptop's values fails, and the owner sets a variable.
 	s.write("ecosystem.config.js", s.ecosystemFile(9, "max_memory_restart: '2G'", "ONLY_HERE: 1"))
 	s.run(1, s.firstSetup("root@a"),
-		"2. root@a:/home/guest/bot\n       no data\n       pm2's saved command and variables")
+		"2. root@a:/home/guest/bot\n       no data\n       the variables that the bot has run with")
 	s.run(4, s.firstSetup("--from . --install false root@a"), "running ecosystem.config.js",
 		"from bot in ecosystem.config.js: set the variables BOT_KEY, GREETING, ONLY_HERE; worker_max_memory=2GiB")
 	s.run(0, "botnode env set MINE=2")

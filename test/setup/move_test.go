@@ -205,6 +205,30 @@ func TestMoveFromSystemd(t *testing.T) {
 	}
 }
 
+// The servers' binary calls itself otherwise than the laptop's, as one does that was built without git.
+func TestNothingIsRefusedAfterTheOldBotsStop(t *testing.T) {
+	longForm(t)
+	s := newSite(t, 1).withPythonBot()
+	a := s.Servers[0]
+	s.withOldServer(a, 5)
+	s.run(0, "cp ~/bin/botnode ~/other-build")
+	s.useVersion(s.versions())
+	unit := "[Service]\nUser=guest\nWorkingDirectory=" + oldFolder + "\nEnvironment=PYTHONPATH=/srv/simulated\n" +
+		"ExecStart=/usr/bin/python3 bot.py\n"
+	s.oldBotAnswers(func() {
+		s.on(a, "printf '"+unit+"' >/etc/systemd/system/old.service; systemctl enable --now old")
+	})
+	s.on(a, "install -m 600 /dev/null /root/private; ln -s /root/private '"+oldFolder+"/data/link'")
+	line := s.firstSetup("--binary ~/other-build --from 'root@a:" + oldFolder + "' root@a" + python)
+	if out := s.run(1, line, "a link leads to /root/private"); strings.Contains(out, "Now stop") {
+		t.Error("the link is refused only after the stop")
+	}
+	s.on(a, "rm '"+oldFolder+"/data/link'")
+	s.follow(s.run(1, line, "Now stop the old bot"), "a")
+	s.run(0, line)
+	s.counts()
+}
+
 func TestAUsersFilesGetNoRightsOfRoot(t *testing.T) {
 	needsPM2(t)
 	s := newSite(t, 1).withPythonBot()

@@ -240,15 +240,18 @@ func TestMoveFromTheOldServer(t *testing.T) {
 func TestProblemsAreFoundBeforeAnyChange(t *testing.T) {
 	longForm(t)
 	s := newSite(t, 3).withPythonBot()
-	s.run(2, "botnode setup root@a"+python+" </dev/null", "the plan:", "--yes")
-	s.run(0, "botnode setup --dry-run "+three+python, "join root@c", "nothing was changed")
-	s.run(1, "botnode setup --yes guest@a"+python, "can't become root", "NOPASSWD")
-	s.run(1, "botnode setup --yes root@a -- uv run bot.py", "root@a lacks uv", "pipx install uv")
+	s.run(2, strings.Replace(s.firstSetup("root@a"+python), " --yes", "", 1)+" </dev/null", "the plan:", "--yes")
+	s.run(0, s.firstSetup("--dry-run "+three+python), "join root@c", "nothing was changed")
+	s.run(1, s.firstSetup("guest@a"+python), "can't become root", "NOPASSWD")
+	s.run(1, s.firstSetup("root@a -- uv run bot.py"), "root@a lacks uv", "pipx install uv")
+	closed := s.Laptop.Addr.String() + ":7399"
+	s.run(1, "botnode setup --yes --node-env BOTNODE_DISCORD_API=http://"+closed+"/api/v10 root@a"+python,
+		"root@a can't reach Discord by way of "+closed+": Connection refused", "1 problem")
 	s.write("pyproject.toml", "[project]\nrequires-python = '>=4'\n")
-	s.run(1, "botnode setup --yes root@a"+python, "pyproject.toml asks for >=4")
+	s.run(1, s.firstSetup("root@a"+python), "pyproject.toml asks for >=4")
 	s.run(0, "rm pyproject.toml")
 	mend := s.Net.Break(netlab.Fault{From: []int{1}, To: []int{3}, Link: netlab.Link{Cut: true}})
-	s.run(1, "botnode setup --yes "+three+python, "root@c can't be reached at", "ufw allow from")
+	s.run(1, s.firstSetup(three+python), "root@c can't be reached at", "ufw allow from")
 	mend()
 	for _, m := range s.Servers {
 		s.on(m, "! ls /etc/botnode && ! ls /usr/local/bin/botnode && ! grep ':1BBD .* 0A ' /proc/net/tcp")
@@ -263,12 +266,12 @@ func TestNoSecondCluster(t *testing.T) {
 	s.run(0, "echo y | script -qec '"+strings.Replace(s.firstSetup("root@a"+python), " --yes", "", 1)+"' /dev/null", "Go on?")
 	s.run(1, "botnode setup --yes root@b", "the cluster has the node a")
 	s.run(1, "mv botnode-project.yaml ..; botnode setup --yes root@b"+python, "the cluster has the node a")
-	s.run(0, "DISCORD_TOKEN=another.bots.token botnode setup --dry-run root@a"+python, "keeps its 1 other bot",
+	s.run(0, "DISCORD_TOKEN=another.bots.token "+s.firstSetup("--dry-run root@a"+python), "keeps its 1 other bot",
 		"botnode-2")
 
 	// A colleague has the project file, and no secrets.
 	s.run(2, "mv ../botnode-project.yaml .; rm -r ~/.config; mv .env ..; botnode setup --yes", "name them: botnode setup root@a")
-	s.run(1, "DISCORD_TOKEN=a.b.c botnode setup --yes root@b", "already had a cluster, on root@a")
+	s.run(1, "DISCORD_TOKEN=a.b.c "+s.firstSetup("root@b"), "already had a cluster, on root@a")
 	s.run(1, "botnode setup --yes root@a", "nothing shows that it is this one")
 	s.run(0, "mv ../.env .; botnode setup --yes root@a")
 	s.counts()

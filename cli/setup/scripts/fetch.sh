@@ -1,30 +1,9 @@
-# Writes an archive of those of the paths $2... that the folder $1 has. Links are followed, since their targets stay
-# behind. tar fails if a file changes while it is read.
-cd -- "$1" || exit 1
-shift
-# The folder's owner may have made a link, so root follows one out of the folder only to what that user can read.
-owner=$(stat -c %u .)
-if [ "$(id -u)" = 0 ] && [ "$owner" != 0 ]; then
-	groups=$(id -G "$owner" 2>/dev/null || echo 65534)
-	for path; do
-		find -L "./$path" -exec readlink -fz {} + 2>/dev/null
-	done | owner=$owner groups=$groups xargs -0r sh -c 'for file; do
-		case $file in "$0"/*) continue ;; esac
-		setpriv --reuid="$owner" --regid="${groups%% *}" --groups="$(echo "$groups" | tr " " ,)" test -r "$file" && continue
-		printf "a link leads to %s, which the owner of %s may not read; remove it, or copy the file there\n" "$file" "$0" >&2
-		exit 1
-	done' "$(pwd -P)" || exit 1
-fi
-# SQLite keeps the -wal beside the file that a link leads to.
+# Writes an archive of those of the paths that the folder has. It needs links.sh. Links are followed, since their
+# targets stay behind. tar fails if a file changes while it is read.
 for path; do
-	if [ -L "$path" ] && [ ! -e "$path-wal" ] && [ -s "$(readlink -f -- "$path")-wal" ]; then
-		echo "$path is a link, and its newest writes are in $(readlink -f -- "$path")-wal;" \
-			"make $path-wal a link to that file" >&2
-		exit 1
-	fi
-done
-for path; do
-	if [ -e "$path" ]; then
+	if [ "$path" = . ]; then
+		printf '.\0'
+	elif [ -e "$path" ]; then
 		printf './%s\0' "$path"
 	fi
 done | tar -chf - --use-compress-program='gzip -1' --hard-dereference --exclude='*-shm' --null -T -

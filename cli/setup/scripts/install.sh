@@ -31,10 +31,13 @@ put() {
 }
 
 if [ -f "$work/botnode" ]; then
-	if ! "$work/botnode" version >/dev/null; then
+	if ! version=$("$work/botnode" version); then
 		echo "this botnode doesn't run here; give that of a release with --binary" >&2
 		exit 1
 	fi
+	# A build may have another stamp than the laptop's, and the next look would take that for an interrupted upgrade.
+	version=$(printf %s "${version#* }" | tr -cd 'A-Za-z0-9.+-')
+	sed -i 's/^\(.*"version":"\)[^"]*/\1'"$version/" "$work/setup.json"
 	put botnode 755 root "${binary%/*}"
 fi
 if ! id "$service" >/dev/null 2>&1; then

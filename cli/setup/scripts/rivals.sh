@@ -6,8 +6,8 @@
 read -r mark || true
 old_folder=
 
-# rivals prints "rival PID pm2|other NAME FOLDER", with tabs between the words, for each process of the bot outside of a
-# cluster. If $1 isn't empty, the process's command line has to contain it.
+# rivals prints "rival PID pm2|docker|other NAME FOLDER", with tabs between the words, for each process of the bot
+# outside of a cluster. If $1 isn't empty, the process's command line has to contain it.
 rivals() {
 	for exe in $(find /proc/[0-9]*/exe -maxdepth 0 \( -lname '*/node*' -o -lname '*/python*' -o -lname '*/bun*' \
 		-o -lname '*/deno*' \) 2>/dev/null); do
@@ -20,6 +20,10 @@ rivals() {
 		*) continue ;;
 		esac
 		folder=$(folder_of_process "$process" "$folder" "$line") || continue
+		if container=$(container_of "$process"); then
+			printf 'rival\t%s\tdocker\t%s\t%s\n' "${process#/proc/}" "${container%% *}" "${container#* }"
+			continue
+		fi
 		manager=other
 		if grep -qs pm_id= "$process/environ"; then
 			manager=pm2
@@ -27,6 +31,36 @@ rivals() {
 		printf 'rival\t%s\t%s\t%s\t%s\n' "${process#/proc/}" "$manager" "$(name_of_process "$process" $manager "$line")" \
 			"$(printf %s "$folder" | tr '\n' ' ')"
 	done
+}
+
+# container_of prints the name and the folder of a process's container. Its own folder means nothing on the host.
+container_of() (
+	id=$(grep -saoE 'docker[-/][0-9a-f]{64}' "$1/cgroup" | tail -n 1 | cut -c 8-)
+	[ -n "$id" ] && name=$(ask_docker inspect --format '{{.Name}}' "$id") || return 1
+	printf '%s %s\n' "${name#/}" "$(folder_of_container "$id")"
+)
+
+# folder_of_container prints the first that is the bot's among a container's project and the folders that it mounts,
+# and otherwise fails after it has printed the project, or /.
+folder_of_container() (
+	folders=$(ask_docker inspect --format '{{or (index .Config.Labels "com.docker.compose.project.working_dir") "/"}}
+		{{range .Mounts}}{{if eq .Type "bind"}}{{println .Source}}{{end}}{{end}}' "$1")
+	printf '%s\n' "$folders" | while read -r folder; do
+		if [ -d "$folder" ] && is_bot_folder "$folder"; then
+			printf '%s\n' "$folder"
+		fi
+	done | grep -a -m 1 . && return
+	printf '%s\n' "$folders" | head -n 1
+	return 1
+)
+
+# ask_docker asks only an engine that runs. The question would start it otherwise, and the old bot with it.
+ask_docker() {
+	docker_runs && timeout 60 docker "$@" 2>/dev/null </dev/null
+}
+
+docker_runs() {
+	grep -qsx dockerd /proc/[0-9]*/comm
 }
 
 # name_of_process prints a name that outlasts a restart: that in pm2, or else the script's, or else the first argument

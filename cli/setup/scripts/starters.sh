@@ -1,4 +1,4 @@
-# Finds the bot in the lists of pm2 and among the units of systemd, whether it runs or not. It needs rivals.sh.
+# Finds the bot in pm2, systemd and Docker, whether it runs or not. It needs rivals.sh.
 #
 # Each line is "starter LIST USER PM2_HOME STATE NAME FOLDER", with tabs between the words. starters.go explains them.
 starters() (
@@ -7,6 +7,7 @@ starters() (
 	pm2_homes | sort -u | while read -r home; do
 		pm2_lists "$home"
 	done
+	containers
 	units system root /root /etc/systemd/system /usr/local/lib/systemd/system /usr/lib/systemd/system \
 		/lib/systemd/system
 	getent passwd | while IFS=: read -r user _ _ _ _ home _; do
@@ -28,6 +29,35 @@ may_be_bot() {
 		grep -qaE -e "[ /\"'](node(js|mon)?|python[0-9.]*|bun|deno|p?np[mx]|yarn|uv|poetry|pipenv|pdm)[ \"']" \
 			-e "\.([cm]?[jt]s|py|sh)[ \"']" && return
 	[ -f "${1%% *}" ] && [ "$(head -c 2 -- "${1%% *}" | tr -d '\0')" = '#!' ]
+}
+
+# containers prints the bot's containers, and those that run as rivals too: a bot that crashes may have no process just
+# now. A database of the same project may well have the bot's variables, so the program counts too. The official
+# images of the runtimes tell theirs by a variable, and most images have a script called entrypoint.sh.
+containers() {
+	for id in $(ask_docker ps --all --quiet); do
+		ask_docker inspect --format '{{.Name}} {{.State.Status}} {{.State.Pid}} {{.HostConfig.RestartPolicy.Name}}
+			{{json .Path}} {{json .Args}}
+			{{json .Config.Env}}' "$id" | {
+			read -r name status pid policy && read -r command && read -r variables || exit 0
+			case $variables in
+			*\"NODE_VERSION=* | *\"PYTHON_VERSION=* | *\"BUN_INSTALL* | *\"DENO_VERSION=*) ;;
+			*) may_be_bot "$(printf %s "$command" | sed 's/entrypoint\.sh//')" || exit 0 ;;
+			esac
+			if ! folder=$(folder_of_container "$id"); then
+				[ -n "$mark" ] && [ "${variables#*"$mark"}" != "$variables" ] || exit 0
+			fi
+			state=stopped
+			case $status:$policy in
+			running:* | restarting:* | paused:*)
+				state=starts
+				printf 'rival\t%s\tdocker\t%s\t%s\n' "$pid" "${name#/}" "$folder"
+				;;
+			*:always | *:on-failure) state=starts ;;
+			esac
+			starter docker root "" $state "${name#/}" "$folder"
+		}
+	done
 }
 
 pm2_homes() {
