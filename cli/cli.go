@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/botnode/botnode/internal/diagnostics/redact"
 	"github.com/botnode/botnode/internal/network/outbound"
 	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/system/proctable"
@@ -168,6 +169,9 @@ func (a *app) exit(cmd *cobra.Command, err error) int {
 	_, _ = fmt.Fprintf(a.errOut, "%s: %s\n", a.o.Name, visibleLines(a.withProgramName(err.Error())))
 	if hint := errs.Hint(err); hint != "" {
 		_, _ = fmt.Fprintf(a.errOut, "  hint: %s\n", visibleLines(a.withProgramName(hint)))
+	}
+	if strings.Contains(err.Error(), redact.Hidden) {
+		_, _ = fmt.Fprintf(a.errOut, "  hint: %s\n", a.withProgramName(hintHidden))
 	}
 	_, usage := errors.AsType[*usageError](err)
 	if (usage || errors.Is(err, errs.ErrBadRequest)) && a.mayHaveLostDash(cmd) {

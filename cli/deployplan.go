@@ -57,7 +57,11 @@ func (p *deployPlan) decide(ctx context.Context) error {
 	if err := p.addProgram(); err != nil {
 		return err
 	}
-	needs := slices.Concat(p.decideBuild(ctx), p.decideSecrets(ctx))
+	needs := p.decideBuild(ctx)
+	if len(needs) == 0 {
+		needs = p.needsIgnoredScript()
+	}
+	needs = append(needs, p.decideSecrets(ctx)...)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -70,14 +74,34 @@ func (p *deployPlan) decide(ctx context.Context) error {
 
 // addProgram sends the compiled program that the bot's command starts, unless the nodes may make their own.
 func (p *deployPlan) addProgram() error {
-	newest := newestRelease(p.list)
-	if hasCommand(p.options.Install, newest.HasInstall) || hasCommand(p.options.Build, newest.HasBuild) {
+	if p.nodesMayMakeProgram() {
 		return nil
 	}
-	if command := wordsOf(p.options.Command); len(command) > 0 {
-		return p.packed.AddProgram(command)
+	return p.packed.AddProgram(p.command())
+}
+
+// needsIgnoredScript returns what the user has to be told if a first release would lack the code that it starts.
+func (p *deployPlan) needsIgnoredScript() (needs []string) {
+	if p.nodesMayMakeProgram() || !isFirstDeploy(p.list) {
+		return nil
 	}
-	return p.packed.AddProgram(p.runningCommand)
+	if err := p.packed.CheckIgnoredScript(p.command()); err != nil {
+		return []string{string(visible(err.Error() + ": " + errs.Hint(err)))}
+	}
+	return nil
+}
+
+func (p *deployPlan) nodesMayMakeProgram() bool {
+	newest := newestRelease(p.list)
+	return hasCommand(p.options.Install, newest.HasInstall) || hasCommand(p.options.Build, newest.HasBuild)
+}
+
+// command returns the command that the new release is going to run.
+func (p *deployPlan) command() []string {
+	if command := wordsOf(p.options.Command); len(command) > 0 {
+		return command
+	}
+	return p.runningCommand
 }
 
 // hasCommand reports whether a new release gets a command: the one that is given, or else the one that is remembered.
@@ -95,19 +119,25 @@ func isFirstDeploy(list *api.ReleaseList) bool {
 
 // decideBuild sets the build command if the user wants it. It returns what a script has to be told before it may go on.
 func (p *deployPlan) decideBuild(ctx context.Context) (needs []string) {
-	build, found := p.packed.Build()
+	build := p.packed.Build(p.command(), releases.PackageManager(p.packed.Set))
 	newest := newestRelease(p.list)
-	if !found || p.options.Build != nil || newest.HasBuild {
+	if p.options.Build != nil {
+		if note := p.packed.BuildNote(build, *p.options.Build); note != "" {
+			p.warnf("%s\n", visible(note))
+		}
 		return nil
 	}
-	what := fmt.Sprintf("package.json has the build script `%s`", visible(build.Script))
-	command := releases.PackageManager(p.packed.Set) + " run build"
-	cure := fmt.Sprintf("--build '%s' runs it on the nodes, and --build '' deploys without it", command)
-	if build.Lacks != "" {
-		cure = fmt.Sprintf("without it the release has no %s; %s", visible(build.Lacks), cure)
+	if len(build.Steps) == 0 || newest.HasBuild {
+		return nil
+	}
+	what := string(visible(strings.Join(build.Reasons, ", and ")))
+	command := build.Command()
+	cure := fmt.Sprintf("--build '%s' runs it on the nodes, and --build '' deploys without it", visible(command))
+	if len(build.Lacks) > 0 {
+		cure = fmt.Sprintf("without it the release has no %s; %s", visible(strings.Join(build.Lacks, ", ")), cure)
 	}
 	// An install command may build too.
-	lacksOutput := build.Lacks != "" && !hasCommand(p.options.Install, newest.HasInstall)
+	lacksOutput := len(build.Lacks) > 0 && !hasCommand(p.options.Install, newest.HasInstall)
 	if !isFirstDeploy(p.list) {
 		if lacksOutput {
 			p.warnf("%s: %s\n", what, cure)

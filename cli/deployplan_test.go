@@ -3,6 +3,7 @@ package cli
 import (
 	"bufio"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -85,6 +86,41 @@ func TestAScriptIsToldTheFlags(t *testing.T) {
 			}
 			return true
 		})
+	})
+}
+
+func TestOneDeployNamesAllThatAPrismaBotLacks(t *testing.T) {
+	onDeployBed(t, func(b *deployBed) {
+		writeInto(b.T, b.dir, ".gitignore=dist\ngenerated\n.env", "src/bot.ts=import 'dotenv/config'",
+			`package.json={"main": "dist/bot.js", "scripts": {"build": "tsc"}, "devDependencies": {"prisma": "7"}}`,
+			"prisma/schema.prisma=generator c {\nprovider = \"prisma-client\"\noutput = \"../generated\"\n}")
+		const flag = "--build 'npx prisma generate && npm run build'"
+		b.run("deploy "+b.dir, 1, "has no generated, dist; "+flag, "--secrets ")
+		if page, err := os.ReadFile("../docs/deploy.md"); !strings.Contains(string(page), "botnode deploy "+flag) {
+			b.Errorf("the manual has another example: %v", err)
+		}
+		b.run("releases", 0, "no releases")
+	})
+}
+
+func TestAnIgnoredDatabaseIsSentAsData(t *testing.T) {
+	onDeployBed(t, func(b *deployBed) {
+		writeInto(b.T, b.dir, ".gitignore=main.db*\nstore\nnotes.md", "bot.js=1", "main.db=1", "main.db-wal=1",
+			"store/xp.sqlite=1", "notes.md=1")
+		deploy := "deploy --secrets=false " + b.dir
+		b.during(b.failsToStart(1, "SQLiteError: no such table: warns"), deploy, 5,
+			"left out main.db, .*`botnode files put main.db`", "`botnode files put store`",
+			"git ignores: notes.md; `--include", "hint: .*run `botnode files put main.db`")
+		b.during(b.serves(2, 0), deploy+" --include main.db", 0, "main.db is a database, .*files put main.db")
+	})
+}
+
+func TestAHiddenValueInACrashIsExplained(t *testing.T) {
+	onDeployBed(t, func(b *deployBed) {
+		writeInto(b.T, b.dir, "bot.js=1")
+		b.during(b.failsToStart(1, "Cannot find package '[hidden]'"), "deploy "+b.dir, 5, "botnode env plain NAME")
+		b.run("worker status", 0, "botnode env plain NAME")
+		b.run("status", 0, "botnode env plain NAME")
 	})
 }
 

@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/base/plural"
 	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/workerfiles/filekind"
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
 	"github.com/botnode/botnode/internal/workerfiles/filetar"
 	"github.com/botnode/botnode/internal/workerfiles/pack"
@@ -47,13 +49,22 @@ func (r *rollout) showLeftOut(base *api.ReleaseSums, secrets []string) {
 	}
 	// A later deploy names only the ignored paths that are newly missing, as after a forgotten --include.
 	first := isFirstDeploy(&r.list)
-	var ignored []string
+	databases := r.packed.IgnoredDatabases()
+	var ignored, data []string
 	for _, name := range r.packed.Ignored {
-		wasSent := slices.ContainsFunc(base.Paths, func(path string) bool { return fileset.Within(path, name) })
-		worthTelling := first || wasSent
-		if worthTelling && !slices.Contains(secrets, name) {
+		isWithin := func(path string) bool { return fileset.Within(path, name) }
+		worthTelling := first || slices.ContainsFunc(base.Paths, isWithin)
+		switch {
+		case !worthTelling, slices.Contains(secrets, name), filekind.Is(name, filekind.Journal):
+		case slices.ContainsFunc(databases, isWithin):
+			data = append(data, name)
+		default:
 			ignored = append(ignored, name)
 		}
+	}
+	for _, name := range data {
+		r.warnf("left out %s, which git ignores: if the bot needs that data, `botnode files put %[1]s` sends it\n",
+			visible(name))
 	}
 	if len(ignored) > 0 {
 		r.warnf("left out what git ignores: %s; `--include PATH` sends it\n", visible(fewPaths(ignored)))
@@ -96,6 +107,9 @@ func (r *rollout) send(ctx context.Context, base *api.ReleaseSums, o api.DeployO
 	})
 }
 
+// missedDatabase matches what SQLite says of a database that is missing, or that it has just created. It names no file.
+var missedDatabase = regexp.MustCompile(`no such table|unable to open database`)
+
 // missedHint says what to type if the release has failed for lack of a file that was left out, or returns "".
 func (r *rollout) missedHint() string {
 	if r.packed == nil { // a rollback
@@ -107,12 +121,19 @@ func (r *rollout) missedHint() string {
 			output = append(output, in.Output)
 		}
 	}
-	name, isFolder := r.packed.Missed(strings.Join(output, "\n"))
+	printed := strings.Join(output, "\n")
+	name, isFolder := r.packed.Missed(printed)
+	databases := r.packed.IgnoredDatabases()
+	if name == "" && len(databases) > 0 && missedDatabase.MatchString(printed) {
+		name = databases[0]
+	}
 	if name == "" {
 		return ""
 	}
 	put := "run `botnode files put " + name + "`, and deploy again"
 	switch {
+	case slices.Contains(databases, name):
+		return "the release lacks the database " + name + ", which git ignores; " + put
 	case slices.Contains(r.packed.Secrets(), name):
 		return "the release lacks " + name + "; `botnode deploy --secrets` sends it as a secret"
 	case !slices.Contains(r.packed.Ignored, name):

@@ -12,6 +12,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/base/plural"
+	"github.com/botnode/botnode/internal/diagnostics/redact"
 	"github.com/botnode/botnode/internal/operator/errs"
 )
 
@@ -164,7 +165,11 @@ func problemsText(s style, st *api.Status) string {
 			fmt.Fprintf(&b, "  %s %s\n      %s\n", s.yellow("!"), withBotName(p.Message, st), s.dim(p.Hint))
 		}
 	}
-	return paragraphs(b.String(), notesText(s, st))
+	text := paragraphs(b.String(), notesText(s, st))
+	if strings.Contains(text, redact.Hidden) {
+		return paragraphs(text, string(s.dim(hintHidden))+"\n")
+	}
+	return text
 }
 
 func notesText(s style, st *api.Status) string {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/base/plural"
+	"github.com/botnode/botnode/internal/diagnostics/redact"
 )
 
 func (a workerCommands) show(w api.Worker) {
@@ -40,6 +41,9 @@ func (a workerCommands) show(w api.Worker) {
 	a.printf("processes lost with their node:     %d\n", w.LostProcesses)
 	if w.Why != "" {
 		a.printf("%s\n", visible(w.LastUnplannedEnd()))
+	}
+	if strings.Contains(w.Why, redact.Hidden) {
+		a.warnf(hintHidden + "\n")
 	}
 }
 

@@ -16,7 +16,7 @@ var (
 	// trailerLine matches what they print around an error, and what says only that something has failed.
 	trailerLine = regexp.MustCompile(`^npm (ERR!|error)( *$| (code|path|errno|syscall|command|workspace|location) |` +
 		` (A complete log|Log files|Lifecycle script))|ELIFECYCLE|^error Command failed|^error: script ".*" exited|` +
-		`^Node\.js v\d|^\s+at |^\W*$|^[>$] `)
+		`^(Node\.js|Bun) v\d|^\s+at |^\W*$|^[>$] `)
 	// errorLine matches a line that reports an error.
 	errorLine = regexp.MustCompile(`(?i:(^|[\s:])(error|fatal)[:\[])|^\W*(npm )?(error|ERROR|ERR!) |\berror TS\d|` +
 		`\bERR_PNPM_|^[\w.]*(Error|Exception)\b|: (command )?not found`)

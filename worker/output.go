@@ -38,12 +38,13 @@ const (
 )
 
 var (
-	// noCause matches the lines that Node.js, npm and Python print around an error's message, and that don't name the
-	// error's cause: the frames of a stack, which are indented, headings and trailers, Node.js's warnings, and
-	// the add-on's line about a slow start.
+	// noCause matches the lines that runtimes and package managers print around an error's message, and that don't name
+	// the error's cause: the frames of a stack, which are indented, headings and trailers, Node.js's warnings, the
+	// add-on's line about a slow start, and the numbered lines of code and the command that Bun shows.
 	noCause = regexp.MustCompile(`^(\s|\W*$|(/|node:|file:)\S*:\d+$|Node\.js v\d|Emitted '|Require stack:|- /|` +
 		`Traceback \(|The above exception |During handling of |npm (ERR!|error) |botnode: events waited |` +
-		`\(node:\d+\) (\[\w+\] )?\w*Warning: |\(Use .node --trace)`)
+		`\(node:\d+\) (\[\w+\] )?\w*Warning: |\(Use .node --trace|` +
+		`Bun v\d|\d+ \|( |$)|\$ |error: script ".*" exited|error Command failed with )`)
 	// location matches the file and the line number that Node.js or Python prints above a syntax error.
 	location    = regexp.MustCompile(`^(?:file:)?(/.*):(\d+)$|^\s+File "(.*)", line (\d+)$`)
 	syntaxError = regexp.MustCompile(`^(Syntax|Indentation|Tab)Error\b`)

@@ -133,6 +133,29 @@ func TestWarningsAndOldLinesAreNoCause(t *testing.T) {
 	})
 }
 
+func TestACrashOfBunIsQuotedByItsError(t *testing.T) {
+	const printed = `$ bun db.ts
+ 9 | const db = new Database("main.db");
+10 |
+11 | db.query("select * from x").all()
+      ^
+SQLiteError: no such table: x
+      errno: 1,
+ byteOffset: -1,
+
+      at /app/db.ts:11:3
+
+Bun v1.5.0 (Linux x64)
+error: script "start" exited with code 1`
+	var o output
+	for line := range strings.SplitSeq(printed, "\n") {
+		o.keepIfCause(line)
+	}
+	if got := o.lastErrors(); got != "SQLiteError: no such table: x" {
+		t.Errorf("the cause is %q", got)
+	}
+}
+
 func TestASyntaxErrorHasItsLocation(t *testing.T) {
 	for want, lines := range map[string][]string{
 		"f(; | a.js:3: SyntaxError: x": {"/my app/a.js:3", "f(;", "  ^", "SyntaxError: x", "    at wrapSafe"},

@@ -15,7 +15,7 @@ import (
 // CheckRuntime returns why the worker's command couldn't be started in a place: its program is missing, or the
 // interpreter that the program's #! line names. It starts nothing, and so can't tell what a script would go on to run.
 func (o *Options) CheckRuntime(at *Place) error {
-	program, err := at.lookPath(at.relocate(o.commandIn(at), o.Dir)[0])
+	program, err := at.LookPath(at.relocate(o.commandIn(at), o.Dir)[0])
 	if err != nil {
 		return err
 	}
@@ -26,14 +26,14 @@ func (o *Options) CheckRuntime(at *Place) error {
 	// The interpreter is looked up in the copy's PATH, which `botnode env` may have changed.
 	environment := o.Environment.With(at.Variables)
 	inCopy := Place{Dir: at.Dir, Bin: slices.Concat(at.Bin, filepath.SplitList(environment.Lookup("PATH")))}
-	if _, err := inCopy.lookPath(interpreter); err != nil {
+	if _, err := inCopy.LookPath(interpreter); err != nil {
 		return fmt.Errorf("%w; %s needs it", err, filepath.Base(program))
 	}
 	return nil
 }
 
-// lookPath returns the file that a program's name stands for in the place.
-func (at *Place) lookPath(name string) (string, error) {
+// LookPath returns the file that a program's name stands for in the place.
+func (at *Place) LookPath(name string) (string, error) {
 	path := at.find(name)
 	if at.Dir != "" && strings.Contains(path, "/") && !filepath.IsAbs(path) {
 		path = filepath.Join(at.Dir, path)

@@ -3,6 +3,7 @@ package setup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"path"
@@ -40,6 +41,8 @@ type botFolder struct {
 	// dataCopy is that of --from, or else this folder's.
 	dataCopy
 	serverToken string       // the bot's token on the old server
+	member      string       // the folder of the workspace's member that the command starts, or ""
+	memberToken string       // the bot's token in that member, on this computer
 	envFile     envfile.File // the .env that goes live
 	former      former
 	docker      dockerProject // of the folder of --from
@@ -65,11 +68,26 @@ func readBotFolder(ctx context.Context, o *Options) (b *botFolder, err error) {
 			b.notes = append(b.notes, fmt.Sprintf("%s has no %s, and this folder's isn't sent", b.source, name))
 		}
 	}
-	if o.From == nil {
-		b.envFile, _ = envfile.Read(filepath.Join(o.Dir, dotEnv)) // the step that sends it reports an error
-		return b, nil
+	b.member = b.packed.Member(o.Command)
+	if o.From != nil {
+		return b, b.findServerToken(ctx)
 	}
-	return b, b.findServerToken(ctx)
+	// The step that sends these files reports an error.
+	b.envFile, _ = envfile.Read(filepath.Join(o.Dir, b.envPath()))
+	if b.member != "" {
+		isElsewhere := func(name string) bool { return !fileset.Within(name, b.member) }
+		set, _ := b.source.load(ctx, slices.DeleteFunc(slices.Clone(b.secretFiles), isElsewhere))
+		b.memberToken = onlyTokenAmong(set)
+	}
+	return b, nil
+}
+
+// envPath returns the path of the bot's .env. A member of a workspace may have its own.
+func (b *botFolder) envPath() string {
+	if own := path.Join(b.member, dotEnv); slices.Contains(b.secretFiles, own) {
+		return own
+	}
+	return dotEnv
 }
 
 func (b *botFolder) readPaths(o *Options) (err error) {
@@ -154,11 +172,9 @@ func (b *botFolder) readCode(ctx context.Context, o *Options) *pack.Packed {
 	}
 	b.needs, b.err = needsOf(packed.Set, o.Command, install)
 	if install == "" {
-		b.err = cmp.Or(b.err, packed.CheckWorkspace())
+		b.err = cmp.Or(b.err, checkWorkspace(packed))
 	}
-	if script, found := packed.Build(); found && script.Lacks != "" && b.build == nil {
-		b.build = new(releases.PackageManager(packed.Set) + " run build")
-	}
+	b.chooseBuild(packed, o.Command)
 	mayMakeProgram := install != "" || b.build != nil
 	if b.err == nil && !mayMakeProgram && !survey.HasProgram(o.Dir, o.Command) {
 		b.err = errs.WithHint(fmt.Errorf("this folder has no program for `%s`", shellword.Join(o.Command)),
@@ -167,7 +183,32 @@ func (b *botFolder) readCode(ctx context.Context, o *Options) *pack.Packed {
 	if b.err == nil && !mayMakeProgram {
 		b.err = cmp.Or(packed.AddProgram(o.Command), packed.CheckCommand(o.Command))
 	}
+	if b.err == nil && install == "" && (b.build == nil || *b.build == "") {
+		b.err = packed.CheckIgnoredScript(o.Command)
+	}
 	return packed
+}
+
+// checkWorkspace is that of a deploy, with the cure for a setup.
+func checkWorkspace(packed *pack.Packed) error {
+	err := packed.CheckWorkspace()
+	if member, ok := errors.AsType[*pack.MemberError](err); ok {
+		return errs.WithHint(member,
+			fmt.Sprintf("run this command in %s, and end it with: %s", member.Root, member.Arguments))
+	}
+	return err
+}
+
+// chooseBuild takes the build without which the bot would lack something, unless the user has given one.
+func (b *botFolder) chooseBuild(packed *pack.Packed, command []string) {
+	found := packed.Build(command, releases.PackageManager(packed.Set))
+	if b.build != nil {
+		if note := packed.BuildNote(found, *b.build); note != "" {
+			b.notes = append(b.notes, note)
+		}
+	} else if len(found.Lacks) > 0 && len(found.Steps) > 0 {
+		b.build = new(found.Command())
+	}
 }
 
 // secretsAmong returns those files that look like the bot's settings. The release lacks them all, or has others.
@@ -191,7 +232,13 @@ func (b *botFolder) findServerToken(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	b.envFile = envfile.Parse(textOf(set, dotEnv))
+	b.envFile = envfile.Parse(textOf(set, b.envPath()))
+	b.serverToken = onlyTokenAmong(set)
+	return nil
+}
+
+// onlyTokenAmong returns the Discord token that some files have, or "" if they have none or several.
+func onlyTokenAmong(set fileset.Set) string {
 	tokens := map[string]bool{}
 	for f := range set.All() {
 		for _, word := range tokenCandidate.FindAllString(withoutComments(textOf(set, f.Path)), -1) {
@@ -200,21 +247,22 @@ func (b *botFolder) findServerToken(ctx context.Context) error {
 			}
 		}
 	}
-	if len(tokens) == 1 {
-		b.serverToken = slices.Collect(maps.Keys(tokens))[0]
+	if len(tokens) != 1 {
+		return ""
 	}
-	return nil
+	return slices.Collect(maps.Keys(tokens))[0]
 }
 
 // envFileNote says what a bot needs that got the values of its .env from systemd, Docker or a shell. It returns "" if
 // no .env is sent.
 func (b *botFolder) envFileNote() string {
-	if !slices.Contains(b.secretFiles, dotEnv) || b.docker.app != nil { // the container's variables come along
+	if !slices.Contains(b.secretFiles, b.envPath()) || b.docker.app != nil { // the container's variables come along
 		return ""
 	}
-	cure := "botnode env import .env"
+	file := pathWord(b.envPath())
+	cure := "botnode env import " + file
 	if _, isLocal := b.source.(localFolder); !isLocal { // this folder's .env may have other values
-		cure = "botnode files get .env --out - | botnode env import"
+		cure = "botnode files get " + file + " --out - | botnode env import"
 	}
 	return "the bot has to read .env itself, as with dotenv; if it doesn't, run `" + cure + "` after this command"
 }

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 func folderWith(t *testing.T, files map[string]string) string {
@@ -67,6 +69,34 @@ func TestWhatAFolderHas(t *testing.T) {
 		if got != tt.want {
 			t.Errorf("%s: got %s, want %s", name, got, tt.want)
 		}
+	}
+}
+
+func TestAWorkspaceIsSetUpFromItsRoot(t *testing.T) {
+	token := func(id string) string { return id + ".GabcDE." + strings.Repeat("x", 38) }
+	ofBot, ofSite := token("MTAwMDAwMDAwMDAwMDAwMDAx"), token("MjAwMDAwMDAwMDAwMDAwMDAx")
+	root := folderWith(t, map[string]string{
+		".gitignore": ".env\ndist", "pnpm-workspace.yaml": "packages: [apps/*]", "pnpm-lock.yaml": "",
+		"package.json":          `{"scripts": {"build": "pnpm -r build"}}`,
+		"apps/web/package.json": `{"scripts": {"build": "next build"}}`, "apps/web/.env": "TOKEN=" + ofSite,
+		"apps/bot/.env":         "DISCORD_TOKEN=" + ofBot,
+		"apps/bot/package.json": `{"scripts": {"build": "tsc", "start": "node dist/a.js"}, "dependencies": {"a": "1"}}`,
+	})
+	const build, start = `(cd "apps/bot" && pnpm run build)`, `cd "apps/bot" && pnpm run start`
+
+	b, err := readBotFolder(t.Context(), &Options{Dir: root + "/apps/bot", Command: []string{"pnpm", "start"}})
+	if err != nil || !strings.HasSuffix(errs.Hint(b.err), "end it with: --build '"+build+"' -- sh -c '"+start+"'") {
+		t.Fatalf("in the member: %v, %s", err, errs.Hint(b.err))
+	}
+	b, err = readBotFolder(t.Context(), &Options{Dir: root, Command: []string{"sh", "-c", start}})
+	if err != nil || b.err != nil {
+		t.Fatal(err, b.err)
+	}
+	if b.build == nil || *b.build != build {
+		t.Errorf("the build isn't %s", build)
+	}
+	if b.memberToken != ofBot || !strings.Contains(b.envFileNote(), "import apps/bot/.env") {
+		t.Errorf("the token is %q, and the note %q", b.memberToken, b.envFileNote())
 	}
 }
 

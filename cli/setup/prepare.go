@@ -168,7 +168,7 @@ func (r *run) tokenOfFolders() string {
 			return r.bot.serverToken
 		}
 	}
-	return cmp.Or(r.bot.serverToken, f.token)
+	return cmp.Or(r.bot.serverToken, f.token, r.bot.memberToken)
 }
 
 // adoptEarlierProject continues this computer's project for the same bot, if the folder has lost its project file or is

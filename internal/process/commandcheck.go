@@ -21,8 +21,9 @@ func (p *Process) openCommandCheck(o *worker.Options) {
 		return // no real program is started
 	}
 	p.workerLoops = append(p.workerLoops, func(ctx context.Context) {
+		var runtimes runtimeReader
 		for ctx.Err() == nil {
-			p.node.ReportCommand(o.Settings.Bot, p.checkCommand(o))
+			p.node.ReportCommand(o.Settings.Bot, p.checkCommand(ctx, o, &runtimes))
 			_ = pause.For(ctx, commandCheckEvery) // the loop ends with ctx
 		}
 	})
@@ -30,12 +31,17 @@ func (p *Process) openCommandCheck(o *worker.Options) {
 
 // checkCommand checks the worker's command in the folder where its next copy would start. It finds no fault while the
 // node has no such folder, since the replicated state knows why: a release is yet to be deployed or installed.
-func (p *Process) checkCommand(o *worker.Options) (check status.CommandCheck) {
+func (p *Process) checkCommand(ctx context.Context, o *worker.Options, runtimes *runtimeReader) status.CommandCheck {
+	var check status.CommandCheck
+	var release fsm.Release
+	var isAlone bool
 	at := worker.Place{Dir: o.Dir}
 	p.node.View(func(s *fsm.State) {
 		if b := s.Bot(o.Settings.Bot); b != nil {
 			at.Release = b.Releases.Current
 			at.Variables = b.Env.Pairs()
+			release, _ = b.Releases.Get(at.Release)
+			isAlone = len(b.WorkerNodes()) < 2
 		}
 	})
 	hasFolder := !o.Settings.NeedsRelease
@@ -49,5 +55,8 @@ func (p *Process) checkCommand(o *worker.Options) (check status.CommandCheck) {
 		check.NoRuntime = err.Error()
 	}
 	check.NoCode = at.Release == 0 && !survey.HasProgram(o.Dir, o.Command)
+	if !isAlone { // the versions serve only to compare nodes
+		check.Runtimes = runtimes.versions(ctx, o, &at, &release)
+	}
 	return check
 }

@@ -6,9 +6,12 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/testkit/wait"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 	"github.com/botnode/botnode/node/status"
 	"github.com/botnode/botnode/worker"
 	"github.com/botnode/botnode/worker/link"
@@ -50,15 +53,47 @@ func TestAMissingRuntimeIsAProblem(t *testing.T) {
 
 	awaitsDeploy := *o.Worker
 	awaitsDeploy.Settings.NeedsRelease = true
-	if got := p.checkCommand(&awaitsDeploy); got != (status.CommandCheck{}) {
+	if got := p.checkCommand(t.Context(), &awaitsDeploy, &runtimeReader{}); got != (status.CommandCheck{}) {
 		t.Errorf("before the first deploy: %+v", got)
 	}
 	write(runtime, "")
-	if got := p.checkCommand(o.Worker); got != (status.CommandCheck{NoCode: true}) {
+	if got := p.checkCommand(t.Context(), o.Worker, &runtimeReader{}); got != (status.CommandCheck{NoCode: true}) {
 		t.Errorf("with the runtime: %+v", got)
 	}
 	write(filepath.Join(home, "bot.js"), "")
-	if got := p.checkCommand(o.Worker); got != (status.CommandCheck{}) {
+	if got := p.checkCommand(t.Context(), o.Worker, &runtimeReader{}); got != (status.CommandCheck{}) {
 		t.Errorf("with the code too: %+v", got)
 	}
+}
+
+func TestVersionsAreReadAgainOnlyAfterAChange(t *testing.T) {
+	bin := t.TempDir()
+	install := func(name, version string) {
+		syscall.ForkLock.RLock() // a child that inherits the open file would keep it from being run
+		defer syscall.ForkLock.RUnlock()
+		script := "#!/bin/sh\nprintf x >>runs; echo " + version
+		if err := os.WriteFile(filepath.Join(bin, name), []byte(script), 0o700); err != nil {
+			t.Fatal(err)
+		}
+	}
+	install("node", "v22.1.0")
+	install("npm", "10.9.2")
+	install("python3", "Python 3.12.1")
+	manifest := &fileset.File{Path: "package.json", Contents: fileset.Of([]byte(`{"dependencies": {"a": "1"}}`))}
+	release := &fsm.Release{ID: 1, Set: fileset.Set{}.With(fileset.Changes{manifest.Path: manifest})}
+	o := &worker.Options{Command: []string{"python3", "bot.py"}}
+	at := &worker.Place{Dir: t.TempDir(), Bin: []string{bin}}
+	var reader runtimeReader
+	expect := func(manager, runs string) {
+		t.Helper()
+		want := status.Runtimes{Node: "node 22", Python: "python 3.12", PackageManager: manager}
+		got := reader.versions(t.Context(), o, at, release)
+		if ran, _ := os.ReadFile(filepath.Join(at.Dir, "runs")); got != want || string(ran) != runs {
+			t.Errorf("%+v after the runs %q, want %+v after %q", got, ran, want, runs)
+		}
+	}
+	expect("npm 10", "xxx")
+	expect("npm 10", "xxx")
+	install("npm", "12.10.0")
+	expect("npm 12", "xxxxxx")
 }

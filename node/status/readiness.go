@@ -27,6 +27,16 @@ type CommandCheck struct {
 	NoRuntime string `json:"no_runtime,omitempty"`
 	// NoCode is set if the command is to run in the node's own folder, and that folder seems to lack the bot's code.
 	NoCode bool `json:"no_code,omitempty"`
+	// Runtimes are what the node runs the bot with.
+	Runtimes Runtimes `json:"runtimes,omitzero"`
+}
+
+// Runtimes are programs with their major versions, such as "npm 12". A field is "" if the bot doesn't use such a
+// program, or if its version is unknown.
+type Runtimes struct {
+	Node           string `json:"node,omitempty"`
+	Python         string `json:"python,omitempty"`
+	PackageManager string `json:"package_manager,omitempty"`
 }
 
 // fault is a reason why a node can't run a bot, with its cure.
@@ -70,6 +80,34 @@ func (f *finder) unreadyNodes(b *api.Bot) {
 		f.note("node_without_command", "to change that, start the node with `botnode start ... -- COMMAND`",
 			"no command was given to %s, so the worker of bot %s never runs there",
 			strings.Join(commandless, ", "), b.Name)
+	}
+	f.differentRuntimes(b.Name, all)
+}
+
+// differentRuntimes notes the programs whose major versions differ between the nodes. It is no problem by itself, as
+// the nodes are upgraded one after the other, but a bot that works on one of them may fail after a take-over.
+func (f *finder) differentRuntimes(bot string, all map[string]Readiness) {
+	var node, python, manager groups
+	for _, id := range slices.Sorted(maps.Keys(all)) {
+		if check := all[id].Command; check != nil {
+			node.add(check.Runtimes.Node, id)
+			python.add(check.Runtimes.Python, id)
+			manager.add(check.Runtimes.PackageManager, id)
+		}
+	}
+	var differences []string
+	for _, versions := range []groups{node, python, manager} {
+		if len(versions) < 2 {
+			continue
+		}
+		for _, g := range versions {
+			differences = append(differences, g.key+" on "+g.String())
+		}
+	}
+	if len(differences) > 0 {
+		f.note("runtimes_differ", "install the same versions on all servers, and run `botnode deploy`",
+			"bot %s may behave differently after a take-over, because its nodes have different versions: %s",
+			bot, strings.Join(differences, "; "))
 	}
 }
 

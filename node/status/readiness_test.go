@@ -30,6 +30,9 @@ func TestNodesThatCannotRunTheBot(t *testing.T) {
 	noToken := Readiness{NoToken: true, Command: &CommandCheck{}}
 	noCode := Readiness{Command: &CommandCheck{NoCode: true}}
 	broken := Readiness{NoToken: true, NoDiscord: "no way", Command: &CommandCheck{NoRuntime: "no node"}}
+	running := func(node, manager string) Readiness {
+		return Readiness{Command: &CommandCheck{Runtimes: Runtimes{Node: node, PackageManager: manager}}}
+	}
 	failedInstall := []api.WorkerCopy{{Node: "c", Where: "c", Obstacle: api.WorkerInstallFailed, ObstacleWhy: "why"}}
 	for name, tt := range map[string]struct {
 		nodes           reported
@@ -52,6 +55,13 @@ func TestNodesThatCannotRunTheBot(t *testing.T) {
 		},
 		"no code":           {nodes: reported{"c": noCode}, problems: "cannot", words: "copy the code there"},
 		"no code is needed": {nodes: reported{"a": noCode, "c": noCode}},
+		"other versions": {
+			nodes: reported{
+				"a": running("node 22", "npm 10"), "b": running("node 22", "npm 12"), "c": running("", "npm 12"),
+			},
+			notes: "runtimes_differ", words: "different versions: npm 10 on a; npm 12 on b, c;",
+		},
+		"the same versions": {nodes: reported{"a": running("node 22", "npm 10"), "b": running("node 22", "npm 10")}},
 		"starting": {
 			nodes: reported{"c": broken}, change: func(f *Facts, _ *api.Bot) { f.Status.Nodes[2].CatchingUp = true },
 		},

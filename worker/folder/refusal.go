@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/workerfiles/filekind"
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
 	"github.com/botnode/botnode/internal/workerfiles/pack"
 	"github.com/botnode/botnode/worker/releases"
@@ -89,9 +90,12 @@ func fateOf(name string, current, next fileset.Set) (to string, isUntracked bool
 }
 
 func whyReplaced(replaced, removed []string) string {
-	why := "the bot has changed " + releases.SomeOf(replaced) + ", which this release would replace. " +
-		"To keep the bot's version, run `botnode files add PATH`, and deploy again. To take the release's version, " +
-		"deploy with --leave-files: the bot's is then moved to botnode-aside"
+	why := "the bot has changed " + releases.SomeOf(replaced) + ", which this release would replace. "
+	if slices.ContainsFunc(replaced, func(name string) bool { return filekind.Is(name, filekind.Database) }) {
+		why += "To give the bot your database, run `botnode files put PATH`, and deploy without it. "
+	}
+	why += "To keep the bot's version, run `botnode files add PATH`, and deploy again. " +
+		"To take the release's version, deploy with --leave-files: the bot's is then moved to botnode-aside"
 	if len(removed) > 0 {
 		why += ". The release also removes the changed " + releases.SomeOf(removed)
 	}

@@ -89,3 +89,32 @@ func TestARollbackOverAMove(t *testing.T) {
 		t.Errorf("with the cure: %+v", got)
 	}
 }
+
+func TestTheDatabaseOfAFailedFirstStartHidesNoOther(t *testing.T) {
+	b := newBed(t, "")
+	b.deploy("bot.js=1")
+	b.endCopies()
+	b.offer()
+	at := b.place()
+	run, err := b.folder.Open(t.Context(), at)
+	b.must(err)
+	b.write(at.Dir, "main.db=empty")
+	run.Close(t.Context(), false)
+	b.cluster.Must(b, &fsm.UpdateCopy{
+		ConsumerRef: consumer, ID: b.copies()[0].ID, State: fsm.CopyGone, Failed: true, Why: "no such table",
+	})
+	b.offer()
+	if current := b.releases().Current; current != 0 {
+		t.Fatalf("release %d is current", current)
+	}
+
+	for range 2 { // the refused release isn't what the next one is compared with
+		got := b.send("bot.js=1 main.db=full", fsm.WriteFiles{})
+		if got.State != fsm.InstallRefused || !strings.Contains(got.Why, "botnode files put") {
+			t.Fatalf("the install is %s: %s", got.State, got.Why)
+		}
+	}
+	b.send("bot.js=1 main.db=full", fsm.WriteFiles{Release: fsm.ReleaseInfo{LeavesFiles: true}})
+	dir, _ := b.start()
+	b.has(dir, "main.db=full")
+}

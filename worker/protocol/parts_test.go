@@ -70,6 +70,13 @@ func TestProcessesExplainAnEndWithoutContact(t *testing.T) {
 		"another library":   {false, "close 4004", causeFault, "close 4004 (the program must use BOTNODE_WORKER_URL"},
 		"a refused token":   {false, "TokenInvalid", causeFault, "TokenInvalid (botnode's add-on didn't load"},
 		"a lost supervisor": {false, "lost", causeOutside, "lost"},
+		"discord.py": {
+			false, "Improper token", causeFault, "Improper token (botnode's add-on didn't load: keep PYTHONPATH",
+		},
+		"hikari": {false, "hikari.errors: 401", causeFault, "hikari.errors: 401 (the program must use BOTNODE_"},
+		"an unknown library": {
+			false, "401", causeFault, "401 (discord.js needs its NODE_OPTIONS, discord.py its PYTHONPATH; other",
+		},
 	} {
 		var p processes
 		if tc.contact {

@@ -82,14 +82,34 @@ func (p *processes) noteExit(e exit, cause stopCause) {
 	p.exit = e
 }
 
-// failedLogin matches the last output of a program that has sent its key to Discord itself, instead of to the node.
-var failedLogin = regexp.MustCompile(`(?i)(invalid|improper) token|TokenInvalid|\b401\b|discord\.com`)
+// ownLoginCure is for a library without an add-on. Only a variable gets the key in place of the token.
+const ownLoginCure = "the program must use " + link.EnvURL + ", and take its token from " + link.EnvToken +
+	", not from a file"
 
-// failedOwnLogin is like failedLogin, for a library without an add-on. It matches how Go reports the gateway's refusal
-// of a token, and the node's refusal of one that isn't the program's key.
-var failedOwnLogin = regexp.MustCompile(`close 4004|\bclient_key\b`)
+// failedLogins match the last output of a program whose login has gone to Discord itself, or to the node with another
+// token than its key. The first that matches has the cure. Only some errors tell which library the program has.
+var failedLogins = []struct {
+	output *regexp.Regexp
+	cure   string
+}{
+	{regexp.MustCompile(`close 4004|\bclient_key\b|\bhikari\.`), ownLoginCure},
+	{
+		regexp.MustCompile(`TokenInvalid|An invalid token was provided|DiscordAPIError\[`),
+		"botnode's add-on didn't load: keep NODE_OPTIONS and BUN_OPTIONS, and don't bundle discord.js",
+	},
+	{
+		regexp.MustCompile(`Improper token|\b(discord|nextcord|disnake)\.errors\.`),
+		"botnode's add-on didn't load: keep PYTHONPATH, and start Python without -I, -E and -S",
+	},
+	{
+		regexp.MustCompile(`(?i)invalid token|\b401\b|discord\.com`),
+		"discord.js needs its NODE_OPTIONS, discord.py its PYTHONPATH; other libraries must use " + link.EnvURL +
+			" and " + link.EnvToken,
+	},
+}
 
-const refusedToken = "the node has refused the program's token: take the token from " + link.EnvToken
+const refusedToken = "the node has refused the program's token: take the token from " + link.EnvToken +
+	", or run `botnode env import .env` if it is there"
 
 // NoteRefusedToken records that the node has refused a request of the program, because it lacked the copy's key.
 func (c *WorkerCopy) NoteRefusedToken() { c.life.processes.hasRefusedToken = true }
@@ -99,11 +119,10 @@ func (p *processes) explainNoContact(description string) string {
 	if p.hasRefusedToken {
 		return " (" + refusedToken + ")"
 	}
-	if failedOwnLogin.MatchString(description) {
-		return " (the program must use " + link.EnvURL + " and " + link.EnvToken + ")"
-	}
-	if failedLogin.MatchString(description) {
-		return " (botnode's add-on didn't load: keep NODE_OPTIONS and PYTHONPATH, and don't bundle discord.js)"
+	for _, login := range failedLogins {
+		if login.output.MatchString(description) {
+			return " (" + login.cure + ")"
+		}
 	}
 	return " (before the program connected to the node)"
 }

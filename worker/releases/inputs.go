@@ -34,7 +34,7 @@ func (x *install) depsFolder(ctx context.Context) (string, error) {
 	var versions progress
 	// A missing runtime is no error here, since it may not be needed. If it is needed, the install fails and says so.
 	script := "exec 2>/dev/null; " + strings.Join(x.plan.versions, "; ") + `; echo "$NODE_ENV"`
-	if err := x.shell(ctx, script, &versions); err != nil {
+	if err := x.shell(ctx, script, versions.print); err != nil {
 		return "", err
 	}
 	made := fmt.Appendf(nil, "%q %q %s %s", x.plan.commands, versions.get().Output, runtime.GOARCH,

@@ -8,6 +8,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -131,7 +132,7 @@ func (x *install) checkYarn(ctx context.Context) error {
 		return nil
 	}
 	var version progress
-	_ = x.shell(ctx, "yarn --version", &version) // if Yarn doesn't run, the install says why
+	_ = x.shell(ctx, "yarn --version", version.print) // if Yarn doesn't run, the install says why
 	if strings.HasPrefix(version.get().Output, "1.") {
 		return errors.New("the project needs Yarn 2 or later, but the node has Yarn 1, which would ignore yarn.lock; " +
 			"run `corepack enable` on the node, and name the version as packageManager in package.json")
@@ -185,7 +186,16 @@ func (x *install) run(ctx context.Context, scripts ...string) error {
 		shown := fmt.Sprintf("%.100s", x.worker.Hide(script))
 		x.progress.set(fsm.InstallRunning, shown)
 		x.progress.print("$ " + shown)
-		if err := x.shell(ctx, script, x.progress); err != nil {
+		var skipped atomic.Pointer[skipNotice] // both streams are read at once
+		err := x.shell(ctx, script, func(line string) {
+			x.progress.print(line)
+			skipped.CompareAndSwap(nil, x.project.skipNoticeIn(line))
+		})
+		if notice := skipped.Load(); notice != nil && ctx.Err() == nil {
+			return fmt.Errorf("`%s` has skipped the install scripts of dependencies, so the bot may lack their "+
+				"native modules; %s, and deploy again", shown, notice.cure)
+		}
+		if err != nil {
 			if len(x.bot.left) > 0 {
 				x.progress.print("the command couldn't read " + someNames(x.bot.left) + ": it gets copies only of " +
 					"the bot's small files")
@@ -196,11 +206,11 @@ func (x *install) run(ctx context.Context, scripts ...string) error {
 	return nil
 }
 
-// shell runs one script in the release's folder, and prints the script's output to out.
-func (x *install) shell(ctx context.Context, script string, out *progress) error {
+// shell runs one script in the release's folder, and passes each line of its output to show.
+func (x *install) shell(ctx context.Context, script string, show func(line string)) error {
 	var at worker.Place
 	enter(&at, x.dir)
 	o := x.worker
-	o.Output = func(l worker.Line) { out.print(l.Text) }
+	o.Output = func(l worker.Line) { show(l.Text) }
 	return worker.RunScript(ctx, o, &at, script)
 }

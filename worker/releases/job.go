@@ -94,19 +94,36 @@ func (in *Installer) attempt(j *job) {
 
 // refuses reports whether a deploy has to be refused because of files that the bot has changed. If so, it records the
 // refusal in the job's progress. A rollback to an older release is never refused, and neither is a deploy
-// with --leave-files, or the first one, since nothing shows whether that changes a file.
+// with --leave-files, or one before any release has been started, since nothing shows whether that changes a file.
 func (in *Installer) refuses(j *job) bool {
 	r := &j.release
 	v := in.view()
-	replacesOlderRelease := r.ID == v.next.ID && v.current.ID != 0 && r.Number > v.current.Number
+	before := v.current
+	if before.ID == 0 {
+		before = in.lastFailedStart()
+	}
+	replacesOlderRelease := r.ID == v.next.ID && before.ID != 0 && r.Number > before.Number
 	if !replacesOlderRelease || r.LeavesFiles {
 		return false
 	}
-	why := in.o.Refusal(in.store.files(folderOf(&v.current)), &v.current, r)
+	why := in.o.Refusal(in.store.files(folderOf(&before)), &before, r)
 	if why != "" {
 		j.progress.set(fsm.InstallRefused, why)
 	}
 	return why != ""
+}
+
+// lastFailedStart returns the newest release that has failed after its install, or the zero value. Its program may have
+// made files, such as an empty database, that would hide those of the next release.
+func (in *Installer) lastFailedStart() (last fsm.Release) {
+	in.withBot(func(b *fsm.Bot) {
+		for _, r := range b.Releases.List() {
+			if r.State >= fsm.ReleaseStartFailed {
+				last = r
+			}
+		}
+	})
+	return last
 }
 
 // progress is what a job has to report: its state, and the end of its commands' output. Both are kept within the sizes

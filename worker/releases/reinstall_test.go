@@ -175,7 +175,7 @@ func TestAnUnpinnedPackageGetsItsNewVersion(t *testing.T) {
 				before := b.contentsBeside(dir)
 				x := install{dir: dir, worker: b.in.o.Worker}
 				var out progress
-				if err := x.shell(t.Context(), manager.upgrade, &out); err != nil {
+				if err := x.shell(t.Context(), manager.upgrade, out.print); err != nil {
 					t.Fatalf("%v: %s", err, out.get().Output)
 				}
 				if len(before) == 0 || !maps.EqualFunc(before, b.contentsBeside(dir), bytes.Equal) {

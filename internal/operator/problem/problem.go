@@ -75,6 +75,7 @@ var Kinds = map[string]Kind{
 	"route_broken":            Fault,
 	"rules_held":              Advisory,
 	"rules_not_held":          Note,
+	"runtimes_differ":         Note,
 	"schedule_ahead":          Fault,
 	"second_cluster":          Fault,
 	"session_contested":       Fault,

@@ -1,6 +1,7 @@
 package pack
 
 import (
+	"fmt"
 	"path"
 	"regexp"
 	"slices"
@@ -9,6 +10,8 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/botnode/botnode/internal/input/configfile"
+	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/workerfiles/filekind"
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
@@ -26,51 +29,130 @@ var (
 	runsSource = regexp.MustCompile(`\b(tsx|ts-node)\b|\.ts\b`)
 )
 
-// Build is the build script of a release's package.json.
+// installScripts are the scripts of a package.json that an install runs.
+var installScripts = []string{"preinstall", "install", "postinstall", "prepare"}
+
+// Build is what a release's manifests say has to run after the install.
 type Build struct {
-	Script string
-	// Lacks is a folder that the script seems to fill, and that the bot won't have without it. It is "" if there is no
-	// sign of such a folder.
-	Lacks string
+	// Steps are shell commands, and Reasons say what asks for them.
+	Steps, Reasons []string
+	// Lacks are the folders that the steps seem to fill, and that the bot won't have without them.
+	Lacks []string
 }
 
-// Build returns the release's build script. It returns false if there is none, or if the install runs it anyway.
-func (r *Packed) Build() (Build, bool) {
-	manifest := manifestIn(r.text("package.json"))
-	script := func(name string) string { return strings.TrimSpace(manifest.Get("scripts." + name).Str) }
-	b := Build{Script: script("build")}
-	builds := func(name string) bool { return script(name) == b.Script || runsBuild.MatchString(script(name)) }
-	if b.Script == "" || slices.ContainsFunc([]string{"install", "postinstall", "prepare"}, builds) {
-		return Build{}, false
+// Command returns the value for --build.
+func (b *Build) Command() string { return strings.Join(b.Steps, " && ") }
+
+// Build returns the build of a bot with a command and a package manager. It has no steps if there is nothing to build,
+// or if the install does it anyway. In a workspace it has only the member that the command starts, and the members that
+// this one needs.
+func (r *Packed) Build(command []string, manager string) Build {
+	w := workspace{root: r.Dir, member: r.Member(command)}
+	b := builder{Packed: r, manager: manager, command: strings.Join(command, " ")}
+	b.addMembers(w)
+	if !b.hasScript {
+		b.addScript(w.nodePackage("."))
 	}
-	if !builds("prestart") && !builds("start") && !runsSource.MatchString(script("start")) {
-		b.Lacks = r.missingOutput(manifest.Get("main").Str + " " + script("start"))
-	}
-	return b, true
+	return b.result
 }
 
-// missingOutput returns a folder that a build seems to fill, and that the release doesn't have, or "". entries is a
-// text with the paths at which the program begins.
-func (r *Packed) missingOutput(entries string) string {
-	var folders []string
-	if m := outDir.FindStringSubmatch(r.text("tsconfig.json")); m != nil {
-		folders = append(folders, path.Clean(m[1]))
+// builder collects the steps of a Build.
+type builder struct {
+	*Packed
+	manager   string
+	command   string // the bot's
+	result    Build
+	hasScript bool // a step runs a build script
+}
+
+// addMembers adds all but the build script of the workspace's root, which would build the other members too.
+func (b *builder) addMembers(w workspace) {
+	root := w.nodePackage(".")
+	b.addPrisma(root)
+	if w.member == "" || root.installRuns(runsBuild) {
+		return
 	}
-	named := slices.Clone(r.Ignored)
-	for _, m := range inFolder.FindAllStringSubmatch(entries, -1) {
-		named = append(named, m[1])
+	for _, p := range w.neededMembers() {
+		b.addPrisma(p)
+		b.addScript(p)
 	}
-	for _, name := range named {
-		if slices.Contains(outputFolders, path.Base(name)) {
+}
+
+func (b *builder) addStep(p nodePackage, step, reason string) {
+	if p.dir != "." {
+		step = `(cd "` + p.dir + `" && ` + step + ")"
+	}
+	b.result.Steps = append(b.result.Steps, step)
+	b.result.Reasons = append(b.result.Reasons, reason)
+}
+
+// addScript adds the build script of a package, if it has one that the install doesn't run.
+func (b *builder) addScript(p nodePackage) {
+	script := p.script("build")
+	builds := func(name string) bool { return p.script(name) == script || runsBuild.MatchString(p.script(name)) }
+	if script == "" || slices.ContainsFunc(installScripts, builds) {
+		return
+	}
+	b.hasScript = true
+	b.addStep(p, b.manager+" run build", path.Join(p.dir, "package.json")+" has the build script `"+script+"`")
+	if runsBuild.MatchString(b.command) {
+		return
+	}
+	var outputs []string
+	if p.dir == "." || p.isBot {
+		outputs = outputsIn(p.dir, strings.ReplaceAll(b.command, " "+p.dir+"/", " "))
+	}
+	if !builds("prestart") && !builds("start") && !runsSource.MatchString(p.script("start")) {
+		outputs = append(outputs, b.outputsOf(p)...)
+	}
+	if i := slices.IndexFunc(outputs, func(folder string) bool { return !b.hasAnyIn(folder) }); i >= 0 {
+		b.result.Lacks = append(b.result.Lacks, outputs[i])
+	}
+}
+
+// outputsOf returns the folders that a package's build seems to fill.
+func (b *builder) outputsOf(p nodePackage) (folders []string) {
+	m := outDir.FindStringSubmatch(b.text(path.Join(p.dir, "tsconfig.json")))
+	if m != nil && path.Clean(m[1]) != "." {
+		folders = append(folders, path.Join(p.dir, m[1]))
+	}
+	for _, name := range b.Ignored {
+		isOfPackage := p.dir == "." || fileset.Within(name, p.dir)
+		if isOfPackage && slices.Contains(outputFolders, path.Base(name)) {
 			folders = append(folders, name)
 		}
 	}
-	for _, folder := range folders {
-		if folder != "." && !r.hasAnyIn(folder) {
-			return folder
+	entries := []string{p.manifest.Get("main").Str, p.manifest.Get("exports").Raw, p.script("start")}
+	return append(folders, outputsIn(p.dir, strings.Join(entries, " "))...)
+}
+
+// outputsIn returns the usual folders of builds that the paths in a text begin with. They are relative to dir.
+func outputsIn(dir, text string) (folders []string) {
+	for _, m := range inFolder.FindAllStringSubmatch(text, -1) {
+		if slices.Contains(outputFolders, m[1]) {
+			folders = append(folders, path.Join(dir, m[1]))
 		}
 	}
-	return ""
+	return folders
+}
+
+// CheckIgnoredScript refuses a command that names code which git ignores. It is for a release without a build or an
+// install command, which might make that code.
+func (r *Packed) CheckIgnoredScript(command []string) error {
+	root := workspace{root: r.Dir}.nodePackage(".")
+	if slices.ContainsFunc(installScripts, func(name string) bool { return root.script(name) != "" }) {
+		return nil
+	}
+	for _, word := range command {
+		name := path.Clean(word)
+		i := slices.IndexFunc(r.Ignored, func(ignored string) bool { return fileset.Within(name, ignored) })
+		isCode := filekind.Is(name, filekind.Source) && !filekind.Is(name, filekind.Settings)
+		if i >= 0 && isCode && exists(r.local(name)) {
+			return errs.WithHint(fmt.Errorf("the bot's command names %s, which git ignores", name),
+				"--include "+r.Ignored[i]+" sends it, at each deploy, and --build COMMAND makes it on the nodes")
+		}
+	}
+	return nil
 }
 
 func (r *Packed) hasAnyIn(folder string) bool {

@@ -83,8 +83,9 @@ func TestBuild(t *testing.T) {
 		{tsc + `"a": ""}`, []string{".gitignore=dist", "web/dist/a"}, "tsc web/dist"},
 	} {
 		for _, text := range savedAs("{" + tt.manifest + "}") {
-			b, _ := packed(t, Options{Dir: folder(t, append(tt.files, "package.json="+text)...)}).Build()
-			wantText(t, strings.TrimSpace(b.Script+" "+b.Lacks), tt.want)
+			b := packed(t, Options{Dir: folder(t, append(tt.files, "package.json="+text)...)}).Build(nil, "npm")
+			_, script, _ := strings.Cut(strings.Join(b.Reasons, ""), "`")
+			wantText(t, strings.TrimSpace(strings.TrimSuffix(script, "`")+" "+strings.Join(b.Lacks, " ")), tt.want)
 		}
 	}
 }
@@ -104,7 +105,7 @@ func TestMemberOfAWorkspace(t *testing.T) {
 		"what to type":    {[]string{npm, public, "yarn.lock"}, "`botnode deploy ../..`, and"},
 		"a build": {
 			[]string{npm, `apps/bot/package.json={"scripts": {"build": "tsc"}, "dependencies": {"a": "1"}}`, "yarn.lock"},
-			`../.. --build 'cd "apps/bot" && yarn run build'`,
+			`../.. --build '(cd "apps/bot" && yarn run build)'`,
 		},
 		"a sibling":      {[]string{npm, sibling, `apps/bot/package.json={"dependencies": {"db": "*"}}`}, "its package db"},
 		"Yarn's form":    {[]string{`package.json={"workspaces": {"packages": ["apps/bot"]}}`, public, "yarn.lock"}, `bot" && node a.js`},

@@ -217,6 +217,9 @@ func (p *packer) visit(ctx context.Context, name string, inIgnoredFolder bool) e
 	switch {
 	case why == "":
 		p.noteToken(name)
+		if ignored {
+			p.noteIncludedDatabase(name)
+		}
 		return p.add(ctx, name, info, ignored)
 	case asked:
 		return fmt.Errorf("--include: %s is never deployed: %s", name, why)

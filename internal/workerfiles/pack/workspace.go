@@ -35,9 +35,7 @@ func (r *Packed) CheckWorkspace() error {
 		member, _ := filepath.Rel(root, r.Dir) // both paths are absolute
 		w := workspace{root: root, member: filepath.ToSlash(member)}
 		if need := r.needOfNodeWorkspace(w, manifest); need != "" {
-			// Frameworks find a bot's commands through the package.json of the folder in which it runs.
-			command := fmt.Sprintf(`sh -c 'cd "%s" && node %s'`, w.member, cmp.Or(manifest.Get("main").Str, "index.js"))
-			return w.refusal(need, w.buildFlag(manifest), command)
+			return w.refusal(need, w.buildFlag(), w.startCommand())
 		}
 		if r.needsUVWorkspace(w) {
 			const installAll = " --install 'uv sync --frozen --all-packages'"
@@ -54,6 +52,16 @@ func (r *Packed) CheckWorkspace() error {
 	return nil
 }
 
+// MemberError is the refusal of a member of a workspace.
+type MemberError struct {
+	error
+	// Root is the way to the workspace's root, and Arguments are what `botnode setup` needs there, for a shell.
+	Root, Arguments string
+}
+
+// Unwrap returns the refusal.
+func (e *MemberError) Unwrap() error { return e.error }
+
 // workspace is a folder that may be the root of a workspace. member is the path from there to the bot's folder.
 type workspace struct{ root, member string }
 
@@ -68,8 +76,8 @@ func (w workspace) refusal(need, flags, command string) error {
 	if strings.Contains(root, " ") {
 		root = `"` + root + `"`
 	}
-	return errs.WithHint(
-		fmt.Errorf("%w: %s is a member of the workspace %s, and needs %s", errs.ErrRefused, w.member, w.root, need),
+	err := fmt.Errorf("%w: %s is a member of the workspace %s, and needs %s", errs.ErrRefused, w.member, w.root, need)
+	return errs.WithHint(&MemberError{err, root, strings.TrimSpace(flags + " -- " + command)},
 		fmt.Sprintf("run `botnode deploy %s%s`, and give the nodes a command that starts the bot from there, "+
 			"such as `-- %s`. To send the member alone, give --install a command", root, flags, command))
 }
@@ -122,17 +130,6 @@ func (w workspace) nodePatterns() []string {
 	return patterns
 }
 
-// packageNames returns the names of the packages in the folders that the patterns match.
-func (w workspace) packageNames(patterns []string) (names []string) {
-	for _, pattern := range patterns {
-		files, _ := filepath.Glob(filepath.Join(w.root, pattern, "package.json")) // a malformed pattern matches nothing
-		for _, file := range files {
-			names = append(names, manifestIn(configfile.Text(file)).Get("name").Str)
-		}
-	}
-	return names
-}
-
 // needOfNodeWorkspace says what the bot needs of a workspace that it is a member of, or returns "".
 func (r *Packed) needOfNodeWorkspace(w workspace, manifest gjson.Result) string {
 	patterns := w.nodePatterns()
@@ -140,12 +137,13 @@ func (r *Packed) needOfNodeWorkspace(w workspace, manifest gjson.Result) string 
 		return ""
 	}
 	ownLock := lockFileIn(r.Dir) != ""
-	siblings := w.packageNames(patterns)
+	siblings := w.members()
 	hasDependencies := manifestIn(w.text("package.json")).Get("dependencies.@values.0").Exists()
-	for _, field := range []string{"dependencies", "devDependencies", "optionalDependencies"} {
+	for _, field := range dependencyFields {
 		for name, version := range manifest.Get(field).ForEach {
 			hasDependencies = true
-			isSibling := !ownLock && slices.Contains(siblings, name.Str)
+			hasName := func(p nodePackage) bool { return p.name() == name.Str }
+			isSibling := !ownLock && slices.ContainsFunc(siblings, hasName)
 			if isSibling || strings.HasPrefix(version.Str, "workspace:") {
 				return "its package " + name.Str
 			}
@@ -184,19 +182,35 @@ func (r *Packed) needsUVWorkspace(w workspace) bool {
 	return w.lists(lists.Members) && !w.lists(lists.Exclude)
 }
 
-// buildFlag returns the flag with which a deploy of the workspace runs the member's build script, or "" if it has none.
-// A deploy asks only about the build script of the folder that it sends.
-func (w workspace) buildFlag(member gjson.Result) string {
-	if member.Get("scripts.build").Str == "" {
-		return ""
-	}
-	manager := "npm"
-	for _, other := range []struct{ name, lock string }{
-		{"bun", "bun.lock"}, {"yarn", "yarn.lock"}, {"pnpm", "pnpm-lock.yaml"},
-	} {
-		if exists(filepath.Join(w.root, other.lock)) {
-			manager = other.name
+// manager returns the package manager whose lock file the workspace has.
+func (w workspace) manager() string {
+	lock := lockFileIn(w.root)
+	for _, manager := range []string{"pnpm", "yarn", "bun"} {
+		if strings.HasPrefix(lock, manager) {
+			return manager
 		}
 	}
-	return fmt.Sprintf(` --build 'cd "%s" && %s run build'`, w.member, manager)
+	return "npm"
+}
+
+// buildFlag returns the flag with which a deploy of the workspace builds the member, or "" if it needs none.
+func (w workspace) buildFlag() string {
+	b := builder{Packed: &Packed{Options: Options{Dir: w.root}}, manager: w.manager()}
+	b.addMembers(w)
+	if len(b.result.Steps) == 0 {
+		return ""
+	}
+	return " --build '" + b.result.Command() + "'"
+}
+
+// startCommand returns a command that starts the member from the workspace's root. Frameworks find a bot's commands
+// through the package.json of the folder in which it runs.
+func (w workspace) startCommand() string {
+	p := w.nodePackage(w.member)
+	main := p.manifest.Get("main").Str
+	start := "node " + cmp.Or(main, "index.js")
+	if main == "" && p.script("start") != "" {
+		start = w.manager() + " run start"
+	}
+	return fmt.Sprintf(`sh -c 'cd "%s" && %s'`, w.member, start)
 }
