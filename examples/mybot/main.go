@@ -1,4 +1,4 @@
-// Command mybot is the bot of docs/multi-node.md. It answers "!ping TEXT", and notes in the store why each shard has
+// Command mybot is the bot of docs/grow.md. It answers "!ping TEXT", and notes in the store why each shard has
 // come to its node.
 package main
 

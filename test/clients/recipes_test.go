@@ -24,11 +24,11 @@ type recipe struct {
 }
 
 var recipes = []recipe{
-	{"docs/proxy-libraries.md", "discord.js", "discordjs"},
-	{"docs/proxy-libraries.md", "discordgo", "discordgo"},
-	{"docs/proxy-libraries.md", "disgo", "disgo"},
-	{"docs/proxy-libraries.md", "oceanic.js", "oceanicjs"},
-	{"docs/proxy-libraries.md", "discord.py", "discordpy"},
+	{"docs/proxy.md", "discord.js", "discordjs"},
+	{"docs/proxy.md", "discordgo", "discordgo"},
+	{"docs/proxy.md", "disgo", "disgo"},
+	{"docs/proxy.md", "oceanic.js", "oceanicjs"},
+	{"docs/proxy.md", "discord.py", "discordpy"},
 }
 
 // fence matches a block of code with its language.
@@ -97,7 +97,7 @@ func TestRecipes(t *testing.T) {
 		})
 	}
 	t.Run("Voice", func(t *testing.T) {
-		p := c.serve(t, "docs/proxy-libraries.md", "Voice", "discordjs")
+		p := c.serve(t, "docs/proxy.md", "Voice", "discordjs")
 		wait.Until(t, "both events of voice", func() bool {
 			return p.Logged("VOICE_STATE_UPDATE") && p.Logged("VOICE_SERVER_UPDATE")
 		})

@@ -21,7 +21,7 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-// walk runs the commands of docs/multi-node.md. They are run as they are
+// walk runs the walkthrough of docs/grow.md. Its commands are run as they are
 // printed, but that a node's window is a process of the test, and that the
 // page's ports are others. GOFLAGS keeps the program out of the checkout.
 type walk struct {
@@ -38,12 +38,18 @@ type part struct {
 	commands []string
 }
 
-// parts reads the page: commands are the lines that are indented by four.
-func parts(t *testing.T, path string) (all []part) {
+// parts reads what a page has under a heading, first its own text and then each subsection. Commands are the lines
+// that are indented by four.
+func parts(t *testing.T, page, heading string) (all []part) {
 	t.Helper()
-	doc, err := os.ReadFile(path)
+	doc, err := os.ReadFile(filepath.Join("..", "..", "docs", page))
 	must(t, err)
-	for _, section := range strings.Split(string(doc), "\n## ")[1:] {
+	_, text, found := strings.Cut(string(doc), "\n## "+heading+"\n")
+	if !found {
+		t.Fatalf("%s has no heading %q", page, heading)
+	}
+	text, _, _ = strings.Cut(text, "\n## ")
+	for section := range strings.SplitSeq(text, "\n### ") {
 		title, body, _ := strings.Cut(section, "\n")
 		p := part{title: title}
 		for line := range strings.Lines(body) {
@@ -60,7 +66,7 @@ func parts(t *testing.T, path string) (all []part) {
 func loopbackStarts(t *testing.T, flags string) (starts []string) {
 	t.Helper()
 	change := strings.NewReplacer("botnode ", "./mybot ", "--builtin ping", flags)
-	for _, command := range parts(t, filepath.Join("..", "..", "docs", "cluster.md"))[0].commands {
+	for _, command := range parts(t, "cluster.md", "Three nodes on one machine")[0].commands {
 		if strings.HasPrefix(command, "botnode start ") {
 			starts = append(starts, change.Replace(strings.Join(strings.Fields(command), " ")))
 		}
@@ -282,14 +288,14 @@ func (w *walk) judges() map[string]func() {
 	}
 }
 
-// TestWalkOfTheDocs goes through docs/multi-node.md as a reader does, under load
+// TestWalkOfTheDocs goes through the walkthrough of docs/grow.md as a reader does, under load
 // from the moment on in which the bot runs.
 func TestWalkOfTheDocs(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, testcluster.FewGuilds(2))
 	w := &walk{cluster: c, beside: c.Beside(), dir: filepath.Join(c.Dir, "walk"), addrs: map[string]string{}}
 	must(t, os.Mkdir(w.dir, 0o755))
-	judges, sections := w.judges(), parts(t, filepath.Join("..", "..", "docs", "multi-node.md"))
+	judges, sections := w.judges(), parts(t, "grow.md", "Failover walkthrough")[1:]
 	start := &sections[1] // its first line holds the flags
 	start.commands = append(loopbackStarts(t, start.commands[0]), start.commands[1:]...)
 	step := func(p part) {

@@ -4,19 +4,24 @@ package manual
 
 import (
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 )
 
-const growPage = "grow.md"
+// cutGrowing returns the section whose lines have an order, if the page has it, and the rest of the page.
+func cutGrowing(page string) (section, rest string) {
+	before, section, _ := strings.Cut(page, "\n## Grow to three machines\n")
+	section, after, _ := strings.Cut(section, "\n## ")
+	return section, before + after
+}
 
 // TestGrowing takes README's one node to three machines by the lines of the page, in their order.
 func TestGrowing(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile(filepath.Join("../../docs", growPage))
+	page, err := os.ReadFile("../../docs/grow.md")
 	must(t, err)
-	steps := blocks(strings.ReplaceAll(string(page), "10.0.0.", "10.177.0."))
+	section, _ := cutGrowing(string(page))
+	steps := blocks(strings.ReplaceAll(section, "10.0.0.", "10.177.0."))
 	if len(steps) != 4 {
 		t.Fatalf("the page has %d blocks of lines", len(steps))
 	}

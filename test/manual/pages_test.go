@@ -54,12 +54,10 @@ func pages(t *testing.T) (lines []typed) {
 	must(t, err)
 	seen := map[string]bool{}
 	for _, path := range append([]string{"../../README.md"}, files...) {
-		if filepath.Base(path) == growPage {
-			continue // its lines have an order: TestGrowing
-		}
 		b, err := os.ReadFile(path)
 		must(t, err)
-		for _, block := range blocks(string(b)) {
+		_, page := cutGrowing(string(b)) // TestGrowing runs that section
+		for _, block := range blocks(page) {
 			dollars := strings.Contains("\n"+strings.Join(block, "\n"), "\n$ ")
 			for _, line := range block {
 				text, dollar := strings.CutPrefix(line, "$ ")

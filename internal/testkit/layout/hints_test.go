@@ -73,7 +73,7 @@ func TestScriptsAndPagesFitUsersOfSetup(t *testing.T) {
 	for _, pattern := range []string{
 		"worker/addon/discordjs/*.cjs", "worker/addon/discordpy/botnode_addon/*.py", "admin/console/page/*.js",
 		"README.md", "docs/errors.md", "docs/large-bots.md", "docs/monitoring.md",
-		"docs/troubleshooting.md", "docs/workers.md", "docs/crashes.md", "docs/restarts.md", "docs/runtime.md",
+		"docs/troubleshooting.md", "docs/grow.md", "docs/crashes.md", "docs/restarts.md", "docs/runtime.md",
 		"docs/setup.md", "docs/deploy.md", "docs/day-to-day.md", "docs/machines.md", "docs/files.md", "docs/project.md",
 	} {
 		paths, _ := filepath.Glob("../../../" + pattern)

@@ -96,6 +96,19 @@ func TestLinks(t *testing.T) {
 	}
 }
 
+// TestPagesThatReleasesNameStay: a released binary, unit, manifest or alert keeps sending its users to these places.
+// A page that is merged into another has to stay, if only to point on.
+func TestPagesThatReleasesNameStay(t *testing.T) {
+	for _, place := range []string{
+		"cluster.md", "deploy-go.md", "errors.md", "grow.md", "install.md", "large-bots.md", "recovery.md",
+		"sizing.md#memory-and-disk-limits", "sql.md", "upgrade.md", "design/sim.md", "design/workers.md",
+	} {
+		if len(deadLinks("../../../docs/README.md", "[a]("+place+")")) > 0 {
+			t.Errorf("a released version names docs/%s, which isn't there", place)
+		}
+	}
+}
+
 // TestLinksCanBeDead shows that each kind of dead link is found.
 func TestLinksCanBeDead(t *testing.T) {
 	const page = "# A page: `x`\n## Don't\n## Don't\n```\n# no heading\n```\n"
