@@ -206,7 +206,7 @@ func (x reconciler) replace(active *Copy) {
 	}
 	next := x.nextReady(fits)
 	if next != nil && !next.IsManager && x.Name == WorkerConsumer { // the program has all shards in one process now
-		x.b.unsupervise(FromManager)
+		x.b.stopSupervisingPartsFrom(FromManager)
 	}
 	switch {
 	case next != nil && x.hindered(next, HazardReads):

@@ -150,7 +150,7 @@ func (x reconciler) switchThoseThatCannotWait() {
 		onlyNeedsAStart := !changesCode && isStopped
 		switch {
 		case changesCode && codeMustNotMix && c.Source == FromManager:
-			c.unsupervise() // the new manager asks for its own children, whose file may have another name by now
+			c.stopSupervising() // the new manager asks for its own children, whose file may have another name by now
 		case noneRuns, oldCodeMustEnd, onlyNeedsAStart, keepsCrashing:
 			x.giveTurn(c, NoWait)
 		}

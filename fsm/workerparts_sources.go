@@ -65,8 +65,8 @@ func (w *Worker) changePartsSetting() {
 	if main := w.mainConsumer(); main != nil {
 		main.Version++
 		main.failedStarts = nil
-		w.unsupervise(FromSetting)
-		w.unsupervise(FromManager)
+		w.stopSupervisingPartsFrom(FromSetting)
+		w.stopSupervisingPartsFrom(FromManager)
 		w.addRanges()
 	}
 }
@@ -90,16 +90,17 @@ func (w *Worker) supervise(part *Consumer, source PartSource) {
 	part.Source = source
 }
 
-// unsupervise ends all parts of a source.
-func (cs *consumers) unsupervise(source PartSource) {
+// stopSupervisingPartsFrom does stopSupervising for each part that a source has asked for.
+func (cs *consumers) stopSupervisingPartsFrom(source PartSource) {
 	for _, part := range cs.workerParts() {
 		if part.Source == source {
-			part.unsupervise()
+			part.stopSupervising()
 		}
 	}
 }
 
-func (c *Consumer) unsupervise() {
+// stopSupervising makes supervisors end the copies that they have started for a part, and start no more of them.
+func (c *Consumer) stopSupervising() {
 	c.Source = NotSupervised
 	c.Launch = ""
 	c.Turn = Turn{}
@@ -114,12 +115,12 @@ func (cs *consumers) hasSource(source PartSource) bool {
 // dropLapsedSources ends the parts whose source is gone.
 func (w *Worker) dropLapsedSources() {
 	if !w.SpreadsManager() && w.hasSource(FromManager) {
-		w.unsupervise(FromManager)
+		w.stopSupervisingPartsFrom(FromManager)
 		w.mainConsumer().Version++ // the next manager forks its children itself
 	}
 	for _, part := range w.workerParts() {
 		if part.Source == FromSupervisor && len(part.Copies) == 0 {
-			part.unsupervise()
+			part.stopSupervising()
 		}
 	}
 }
@@ -187,7 +188,7 @@ var errTooManyParts = refused("a worker is limited to 255 parts; give each proce
 
 func (c *LaunchPart) launch(s *State, b *Bot, part *Consumer, manager *Copy) {
 	if c.Launch == "" {
-		part.unsupervise()
+		part.stopSupervising()
 		return
 	}
 	// The child has its manager's code, even if a newer release is on its way through the other parts.
@@ -197,7 +198,7 @@ func (c *LaunchPart) launch(s *State, b *Bot, part *Consumer, manager *Copy) {
 	}
 	for _, other := range b.workerParts() {
 		if other != part && other.Source == FromManager && other.Shards.Overlaps(c.Shards) {
-			other.unsupervise()
+			other.stopSupervising()
 		}
 	}
 	switch {
@@ -239,7 +240,7 @@ func (c *Offer) admitToPart(s *State, b *Bot) Result {
 		return errTooManyParts
 	}
 	if isChild {
-		b.unsupervise(FromManager) // the program starts its children itself now
+		b.stopSupervisingPartsFrom(FromManager) // the program starts its children itself now
 	} else if !part.IsSupervised() {
 		b.supervise(part, FromSupervisor)
 	}

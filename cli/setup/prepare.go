@@ -140,8 +140,9 @@ func (r *run) findToken() (err error) {
 	}
 	kept := r.secrets.BotToken
 	inText := r.bot.former.tokenInText
-	isResetSince := kept != "" && botOf(inText) == botOf(kept) // the file has no effect any more, and may be outdated
-	if r.token == "" && err == nil && !isResetSince {
+	// If the project already has a token of the same bot, the one in pm2's file may have been reset at Discord since.
+	projectHasThatBot := kept != "" && botOf(inText) == botOf(kept)
+	if r.token == "" && err == nil && !projectHasThatBot {
 		r.token = inText
 	}
 	if kept != "" && botOf(r.token) != botOf(kept) {

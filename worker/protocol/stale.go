@@ -65,7 +65,7 @@ func (r *interactionRuns) isStaleForWorker(v *view, e *fsm.Entry) bool {
 // plain supervisor they end with its session.
 func (r *interactionRuns) wasReadTooLate(v *view, in *Interaction) bool {
 	readAt := time.UnixMilli(min(in.readAt, r.host.at.Wall)) // the reader's clock may be ahead of this node's
-	mayHaveBeenAccepted := v.bot.Deferral(in.recordName).Outcome >= deferral.Unclear
+	mayHaveBeenAccepted := v.bot.Deferral(in.recordName).Outcome.MayHaveBeenAccepted()
 	return r.host.interactionsOf(in.Bot).distance.Age(in.ID, readAt) >= answerWindow && !mayHaveBeenAccepted
 }
 

@@ -68,6 +68,9 @@ const (
 	Accepted                // Discord has accepted it
 )
 
+// MayHaveBeenAccepted reports whether Discord has accepted the deferral, or perhaps an earlier try of it.
+func (o Outcome) MayHaveBeenAccepted() bool { return o == Accepted || o == Unclear }
+
 // AnsweredInTime reports whether Discord has accepted the program's own first answer. Only the delivery of a late
 // answer sets Sum.
 func (r *Record) AnsweredInTime() bool { return r.Answered && r.Sum == 0 }
