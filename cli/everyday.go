@@ -25,6 +25,7 @@ var workerEveryday = everyday{
 			"deploy", "rollback", "releases", "restart", "stop", "resume", "exec", "env", "files", "config",
 		}},
 		{"Get started", []string{"dev", "start", "setup", "doctor", "new", "demo"}},
+		{"Run it on several machines", []string{"join", "node"}},
 	},
 	startFlags: []string{
 		"bootstrap", "join", "join-token-file", "token-file", "files", "accept-deploys",
@@ -38,6 +39,7 @@ var authorEveryday = everyday{
 		{"Run the bot", []string{"dev", "start", "setup", "deploy", "rollback", "env"}},
 		{"See how it is doing", []string{"status", "logs", "errors", "why", "events", "doctor", "console"}},
 		{"Manage its data and settings", []string{"kv", "timer", "dead-letter", "config", "backup"}},
+		{"Run it on several machines", []string{"join", "node"}},
 	},
 	startFlags: []string{
 		"bootstrap", "join", "join-token-file", "token-file",
@@ -103,7 +105,7 @@ func (e everyday) usageText(c *cobra.Command) string {
 	s.addGroups(e.listed(c), "This bot's commands", e.commands)
 	s.add("Global flags", c.PersistentFlags().FlagUsagesWrapped(helpWidth))
 	s.note("Run `" + c.Name() + " COMMAND --help` for more about a command.\n" +
-		"Run `" + c.Name() + " --help-all` for all commands: nodes, shards, backups, credentials and more.")
+		"Run `" + c.Name() + " --help-all` for all commands: shards, backups, credentials and more.")
 	return s.String()
 }
 

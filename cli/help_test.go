@@ -99,6 +99,8 @@ func TestHelpShowsWhatIsNeededEveryDay(t *testing.T) {
 		has, not string
 	}{
 		{"--help", false, `(?s)doing:\n  status .*\n  deploy .*\n  start .*--help-all`, `\n  (kv|reshard|tls) `},
+		{"--help", false, `machines:\n  join .*\n  node `, `\n  (leave|drain) `},
+		{"--help", true, `machines:\n  join .*\n  node `, `\n  (leave|drain) `},
 		{"", false, `doing:\n  status `, `\n  reshard `},
 		{"start --help", false, `(?s)-- node bot.js.*--accept-deploys .*start --help-all`, `--hold-rules`},
 		{"help start", false, `--files `, `--hold-rules`},
