@@ -101,6 +101,7 @@ func (d *doctor) examineDiscord(ctx context.Context, o discordcheck.Options, ver
 	}
 	d.ok("version", "version: %s on %s/%s, %s, against %s",
 		orDash(version), runtime.GOOS, runtime.GOARCH, time.Now().UTC().Format(time.DateOnly), target)
+	o.Version = version
 	o.Prompt = func(text string) { d.a.warnf("%s\n", text) }
 	o.Report = func(r discordcheck.Result) {
 		switch r.Outcome {

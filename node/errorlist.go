@@ -4,6 +4,7 @@ import (
 	"net/http"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/diagnostics/story"
 	"github.com/botnode/botnode/internal/network/outbound"
 	"github.com/botnode/botnode/node/alert"
@@ -38,7 +39,7 @@ func (n *Node) ErrorRecorder() story.Recorder { return n.errorList }
 
 func (n *Node) newAlerter() *alert.Alerter {
 	return &alert.Alerter{
-		Options: n.o.Alerts, State: n.Replica, Status: n.Status, Log: n.log,
+		Options: n.o.Alerts, State: n.Replica, Status: n.Status, Log: n.log, UserAgent: discord.UserAgent(n.o.Version),
 		Transport: n.newAlertTransport(), Tell: func(p api.Problem) { n.Tell("", p) },
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/consensus/forward"
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node/backup"
@@ -159,7 +160,7 @@ func (n *Node) runOptions(b *Bot) *shard.BotOptions {
 	own := n.bots.Bot(b.Name)
 	return &shard.BotOptions{
 		Name: b.Name, Token: own.TokenNow, GatewayURL: own.GatewayURL, Warm: own.Warm, Denied: own.Denied,
-		MemberCounts: own.MemberCounts,
+		MemberCounts: own.MemberCounts, UserAgent: discord.UserAgent(n.o.Version),
 		Info: func(ctx context.Context) (shard.GatewayInfo, error) {
 			awaitInterests(ctx, n.Replica, b.Name)
 			return own.Info(ctx)

@@ -87,6 +87,8 @@ type BotOptions struct {
 	MemberCounts func(
 		ctx context.Context, after discord.Snowflake,
 	) (page []fsm.MemberCount, next discord.Snowflake, err error)
+	// UserAgent is sent when a gateway connection is opened.
+	UserAgent string
 	// Compression of gateway connections.
 	Compression gateway.Compression
 	// Dial replaces the TCP dial of gateway connections if it is set.

@@ -15,6 +15,7 @@ import (
 
 	"github.com/tidwall/gjson"
 
+	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/rest"
 )
 
@@ -47,7 +48,7 @@ type client struct {
 func newClient(o Options) (c *client, err error) {
 	c = &client{base: o.API}
 	c.transport, err = rest.New(rest.Options{
-		BaseURL: o.API, Token: func() string { return o.Token }, Dial: o.Dial,
+		BaseURL: o.API, Token: func() string { return o.Token }, Dial: o.Dial, UserAgent: discord.UserAgent(o.Version),
 		OnAnswer: func(status int, _, _ time.Duration) {
 			c.sent.Add(1)
 			if status == http.StatusTooManyRequests {

@@ -28,6 +28,7 @@ type Options struct {
 	API     string // base URL of the REST API
 	Token   string
 	Channel discord.Snowflake
+	Version string // of the program, for the header User-Agent
 	// VoiceChannel is a voice channel in the guild of Channel. With 0, the bot joins none.
 	VoiceChannel discord.Snowflake
 	// ClickTimeout is how long the user has to click the button. With 0, no button is posted.
@@ -59,7 +60,9 @@ func Run(ctx context.Context, o Options) error {
 		return err
 	}
 	defer api.transport.Close()
-	c := &checker{Options: o, api: api, sessions: sessions{token: o.Token, dial: o.Dial}}
+	c := &checker{
+		Options: o, api: api, sessions: sessions{token: o.Token, userAgent: discord.UserAgent(o.Version), dial: o.Dial},
+	}
 	defer c.cleanUp(context.WithoutCancel(ctx))
 	if err = c.prepare(ctx); err == nil {
 		err = c.runChecks(ctx)

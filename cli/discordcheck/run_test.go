@@ -46,6 +46,19 @@ func TestPassesWhereAssumptionsHold(t *testing.T) {
 	}
 }
 
+func TestUserAgentNamesTheVersion(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		w := newWorld(t, sim.Options{})
+		w.options.Version = "1.2.3"
+		w.must(w.run(t.Context()))
+		for _, got := range []string{w.Ledger().Identifies()[0].UserAgent, w.Ledger().Posted()[0].UserAgent} {
+			if !strings.HasSuffix(got, ", 1.2.3)") {
+				t.Errorf("Discord got the User-Agent %q", got)
+			}
+		}
+	})
+}
+
 var brokenAssumptions = map[string]struct {
 	options sim.Options
 	change  change

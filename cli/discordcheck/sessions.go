@@ -38,6 +38,7 @@ func (s *session) close() {
 // sessions opens sessions of the shard that has the channel's guild, and closes them.
 type sessions struct {
 	url, token string
+	userAgent  string
 	dial       func(ctx context.Context, network, addr string) (net.Conn, error)
 	guild      discord.Snowflake
 	shards     int
@@ -91,10 +92,13 @@ func (g *sessions) identify(ctx context.Context) (err error) {
 }
 
 func (g *sessions) connect(ctx context.Context, s *session) (*conn, error) {
-	c, err := dial(ctx, gateway.Options{URL: s.url, Token: g.token, NetDial: g.dial, Seq: func() (int64, bool) {
-		seq := s.committed.Load()
-		return seq, seq > 0
-	}})
+	c, err := dial(ctx, gateway.Options{
+		URL: s.url, Token: g.token, UserAgent: g.userAgent, NetDial: g.dial,
+		Seq: func() (int64, bool) {
+			seq := s.committed.Load()
+			return seq, seq > 0
+		},
+	})
 	if err == nil {
 		g.conns = append(g.conns, c)
 	}

@@ -27,6 +27,7 @@ type conn struct {
 	net      *corkConn
 	remote   string
 	host     string // the request's Host
+	agent    string // the request's User-Agent
 	viaURL   bool   // came by the resume URL
 	version  int
 	squeeze  *compressor
@@ -72,7 +73,7 @@ func (s *Server) serveGateway(w http.ResponseWriter, r *http.Request) {
 	}
 	q := r.URL.Query()
 	c := &conn{
-		srv: s, ws: ws, remote: r.RemoteAddr, host: r.Host, viaURL: isResumePath(r.URL.Path),
+		srv: s, ws: ws, remote: r.RemoteAddr, host: r.Host, agent: r.UserAgent(), viaURL: isResumePath(r.URL.Path),
 		wake: make(chan struct{}, 1), finished: make(chan struct{}),
 	}
 	raw := ws.NetConn()

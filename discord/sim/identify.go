@@ -34,6 +34,7 @@ func (c *conn) identify(d json.RawMessage) int {
 	}
 	rec := Identify{
 		Remote: c.remote, Browser: p.Properties.Browser, Shard: [2]int64{p.Shard[0], p.Shard[len(p.Shard)-1]},
+		UserAgent: c.agent,
 	}
 	code := c.checkIdentify(&p)
 	if code != 0 {

@@ -17,6 +17,8 @@ type Identify struct {
 	Result string `json:"result"`
 	// Session is the session that began, if one did.
 	Session string `json:"session,omitempty"`
+	// UserAgent is the header of the connection's handshake.
+	UserAgent string `json:"user_agent,omitempty"`
 }
 
 // Resume is one RESUME as the server saw it.

@@ -42,6 +42,7 @@ type Alerter struct {
 	State     *replica.Replica
 	Status    func(context.Context) (api.Status, error)
 	Transport http.RoundTripper
+	UserAgent string
 	Log       *zap.Logger
 	// Tell shows a problem in the status, or clears it if it has no message.
 	Tell func(api.Problem)

@@ -38,7 +38,7 @@ func (a *Alerter) post(ctx context.Context, url, content string) (wait time.Dura
 	query.Set("wait", "true") // otherwise Discord doesn't report a message that it fails to save
 	req.URL.RawQuery = query.Encode()
 	req.Header.Set("Content-Type", "application/json")
-	req.Header.Set("User-Agent", "DiscordBot (https://github.com/botnode/botnode, alerts)")
+	req.Header.Set("User-Agent", a.UserAgent)
 	res, err := a.Transport.RoundTrip(req)
 	if err != nil {
 		return retryAfter, err
