@@ -66,19 +66,29 @@ func (a nodeCommands) drain(verb string, on bool) *cobra.Command {
 			a.printf("%s is draining: its shards move to the other nodes\n", args[0])
 			return nil
 		}
-		if err := a.waitDrained(ctx, client, args[0], *wait); err != nil {
+		bots, err := a.waitDrained(ctx, client, args[0], *wait)
+		if err != nil {
 			return err
 		}
 		a.printf("%s is drained and has no shards\n", args[0])
+		for _, b := range bots {
+			if b.Worker != nil && b.Worker.Node == args[0] {
+				a.printf("the worker of bot %s is still there, and moves as soon as another node can run it; "+
+					"`botnode worker status` shows where it is\n", b.Name)
+			}
+		}
 		return nil
 	})
 }
 
-// waitDrained waits until a node has no shards.
-func (a nodeCommands) waitDrained(ctx context.Context, client *api.Client, id string, wait time.Duration) error {
+// waitDrained waits until a node has no shards, and returns the bots as they are then.
+func (a nodeCommands) waitDrained(
+	ctx context.Context, client *api.Client, id string, wait time.Duration,
+) (bots []api.Bot, err error) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	err := waitFor(ctx, client, func(st *api.Status) string {
+	err = waitFor(ctx, client, func(st *api.Status) string {
+		bots = st.Bots
 		for _, n := range st.Nodes {
 			if n.ID == id && n.Shards > 0 {
 				return fmt.Sprintf("%s is draining but still has %s", id, plural.Of(n.Shards, "shard"))
@@ -90,7 +100,7 @@ func (a nodeCommands) waitDrained(ctx context.Context, client *api.Client, id st
 		err = errs.WithHint(err,
 			"no other node can take the shards: check `botnode node list` and `botnode shard list`")
 	}
-	return err
+	return bots, err
 }
 
 func (a nodeCommands) table(nodes []api.Node) *table {

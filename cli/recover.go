@@ -135,5 +135,6 @@ func (a backupCommands) printSurvey(r *backup.Recovery) {
 		return
 	}
 	a.printf("\nRecovery keeps all of this data. Committed writes that never reached this node are lost. " +
-		"If other nodes survive, recover the one with the newest \"last entry\".\n")
+		"If other nodes survive, recover the one with the newest \"last entry\", " +
+		"unless you want to keep the writes of a node that has stopped with log_contradicted.\n")
 }

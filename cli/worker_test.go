@@ -2,6 +2,9 @@ package cli
 
 import (
 	"context"
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
 	"regexp"
 	"strings"
 	"testing"
@@ -172,6 +175,35 @@ func TestWorkerCommands(t *testing.T) {
 		b.run("worker remove", 0, "the worker is removed")
 		b.run("status --check", 0)
 	})
+}
+
+func TestDrainNamesAWorkerThatIsStillThere(t *testing.T) {
+	st := api.Status{
+		Nodes: []api.Node{{ID: "joe", Alive: true}},
+		Bots: []api.Bot{
+			{Name: "here", Worker: &api.Worker{Node: "joe"}}, {Name: "away", Worker: &api.Worker{Node: "mike"}},
+		},
+	}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		must(t, json.NewEncoder(w).Encode(st))
+	}))
+	defer server.Close()
+	code, out, errOut := runOn(t, clientHost{client: server.Client()}, "", "drain", "joe", "--http", server.URL)
+	if code != 0 || !strings.Contains(out, "bot here is still there") || strings.Contains(out, "away") {
+		t.Errorf("exit code %d:\n%s%s", code, out, errOut)
+	}
+}
+
+func TestWorkerOfADeadNodeIsNotActive(t *testing.T) {
+	for isAlive, want := range map[bool]string{true: "", false: "the worker of bot b was on joe, which doesn't answer"} {
+		st := api.Status{
+			Nodes: []api.Node{{ID: "joe", Alive: isAlive}, {ID: "mike"}},
+			Bots:  []api.Bot{{Name: "b", Worker: &api.Worker{State: api.WorkerActive, Node: "joe"}}},
+		}
+		if got := noActiveWorker(&st); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
 }
 
 func TestLingeringIsShownAndEnded(t *testing.T) {

@@ -203,6 +203,8 @@ func noActiveWorker(st *api.Status) string {
 		switch {
 		case b.Worker.State != api.WorkerActive:
 			return whyInactive(b.Worker)
+		case slices.ContainsFunc(st.Nodes, func(n api.Node) bool { return n.ID == b.Worker.Node && !n.Alive }):
+			return "the worker of bot " + b.Name + " was on " + b.Worker.Node + ", which doesn't answer"
 		case b.Worker.Restart != nil:
 			return "a restart of bot " + b.Name + " is " + stepText(b.Worker.Restart)
 		default:

@@ -56,7 +56,8 @@ func diskProblems(reports map[string]Report) (out []api.Problem) {
 func (f *finder) slowDisks() {
 	for _, id := range slices.Sorted(maps.Keys(f.Reports)) {
 		if ms := f.Reports[id].SlowWriteMS; ms > 0 {
-			f.add("disk_slow", "look for what else uses that node's --data-dir disk, or give it a faster one",
+			f.add("disk_slow", "look for what else uses that node's --data-dir disk, or give it a faster one. "+
+				"If a worker there answers late, `botnode drain "+id+"` moves it",
 				"the disk of node %s is slow: a write takes %v", id, time.Duration(ms)*time.Millisecond)
 		} else if slices.Contains(f.SlowDisks, id) {
 			f.note("disk_was_slow", "that ends when the disk has been quick for 30 s, or up to 16 min after relapses",

@@ -307,8 +307,9 @@ func (f *finder) nodes() {
 				"node %s is %s",
 				node.ID, node.Condition())
 		case !node.Alive:
-			f.add("node_down", "start its machine or its node; if it is lost for good, "+
-				"replace it with `botnode setup`, or without setup run `botnode node remove "+node.ID+"`",
+			f.add("node_down", "start its machine or its node, whose log says why it has stopped; "+
+				"if it is lost for good, replace it with `botnode setup`, "+
+				"or without setup run `botnode node remove "+node.ID+"`",
 				"node %s is %s", node.ID, node.Condition())
 		case node.Lagging && node.Voter && !noQuorum(f.Status):
 			f.lagging(&node)

@@ -169,7 +169,7 @@ func rememberAnswers(ctx context.Context, attempts []*rest.Attempt) {
 // recordExit records the end of the copy's processes, and the events that were unfinished then. Host.mu is held.
 func (c *Copy) recordExit(a protocol.Exited) {
 	c.runs.stop(c.haltedAt, a)
-	c.noteEnd(a.Why)
+	c.noteEnd(a)
 }
 
 // remove takes the copy and its key out of the host. why is empty if the copy's end was planned. Host.mu is held.

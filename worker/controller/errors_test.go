@@ -30,6 +30,7 @@ func TestWhoseCrash(t *testing.T) {
 		"of no event":     {end: protocol.Exited{Why: why}, want: []string{stopped, "0||" + crash}},
 		"of a suspect":    {end: protocol.Exited{Why: why, Suspects: []uint64{1}}, want: []string{"1|stopped|" + crash}},
 		"botnode's doing": {end: protocol.Exited{Why: why, Blameless: true}, want: []string{stopped}},
+		"a lost node's":   {end: protocol.Exited{Why: why, WasRemoved: true}, want: []string{stopped}},
 		"of a last run": {
 			link.Message{Op: link.OpFinal, Event: 1, Exits: true},
 			protocol.Exited{Why: why, Last: []uint64{1}}, []string{"1|failed|" + crash},

@@ -163,13 +163,17 @@ func (c *Copy) noteSuperseded(a protocol.Superseded) {
 	}
 }
 
-// noteEnd writes the line for the end of a copy's processes. why is empty if that was planned.
-func (c *Copy) noteEnd(why string) {
+// noteEnd writes the line for the end of a copy's processes.
+func (c *Copy) noteEnd(a protocol.Exited) {
 	if c.worker == nil {
 		return
 	}
-	if why != "" { // the program's last lines stand just above, and don't belong in a line of botnode's own
-		why, _, _ = strings.Cut(why, errpattern.LastLines)
+	if a.WasRemoved {
+		c.keep(botlog.Line{Kind: api.LogCrash, Text: subjectOfNote(c.worker.Shards) + " was killed: " + a.Why})
+		return
+	}
+	if a.Why != "" { // the program's last lines stand just above, and don't belong in a line of botnode's own
+		why, _, _ := strings.Cut(a.Why, errpattern.LastLines)
 		why = strings.TrimSpace(errpattern.WithoutOutput(why, ""))
 		c.keep(botlog.Line{Kind: api.LogCrash, Text: subjectOfNote(c.worker.Shards) + " has crashed: " + why})
 		return

@@ -181,7 +181,7 @@ func (r *runs) stop(at time.Time, a protocol.Exited) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	isCrash := a.Why != "" && !a.Blameless // the end wasn't planned, and the program may be the cause
+	isCrash := a.Why != "" && !a.Blameless && !a.WasRemoved // the end wasn't planned, and the program may be the cause
 	// listed stands for the end of the process in the list of errors. culprit is the run that has caused the crash.
 	var listed story.Run
 	var culprit *run

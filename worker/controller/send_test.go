@@ -65,6 +65,8 @@ func TestCopyThatWasReplacedMeanwhileIsKilledAndWritesNothing(t *testing.T) {
 			b.Errorf("%+v", order)
 		}
 		b.wantLines(b.discord)
+		b.wantLogs("start: starting the bot", "crash: the bot was killed: the cluster no longer lists this worker "+
+			"process, usually because its node stopped responding")
 	})
 }
 
