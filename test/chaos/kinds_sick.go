@@ -23,7 +23,7 @@ type sickness struct {
 	settlesIn time.Duration
 	// avoidedFor is for how long the cluster avoids the machine afterwards, so that its work returns that much later.
 	avoidedFor time.Duration
-	// movesWorker means that the machine can't serve a worker, which may therefore leave it once, and return once.
+	// movesWorker means that the machine can't serve a worker, which may leave it once, and return once.
 	movesWorker bool
 }
 
@@ -112,6 +112,9 @@ func (r *run) sicken(ctx context.Context, f fault) {
 		return
 	}
 	x := sickTime{fault: f, before: r.countMoves()}
+	if victim, err := sickVictim(r, f.rng()); err == nil { // the fault's seed makes it choose the same node
+		x.hitsWorker = r.runsWorker(victim)
+	}
 	r.happen(ctx, f)
 	x.healed = r.countMoves()
 	sleep(ctx.Done(), f.kind.sick.avoidedFor+recoveryTime)

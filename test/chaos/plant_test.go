@@ -66,14 +66,14 @@ func TestJudgeFindsWhatIsPlanted(t *testing.T) {
 			r.cluster.Must(err)
 		}, []string{"isn't superseded, and it has never begun", "it has the channels"}, withWorker},
 		"late answers while a machine is sick": {func(r *run) {
-			plantSickness(r, answerLimit+2*second, func() func() {
+			plantSickness(r, sickness{avoidedFor: 40 * second}, answerLimit+2*second, func() func() {
 				return r.around(r.others(nil), []int{testcluster.Discord}, severed)
 			})
 		}, []string{
 			"commands were answered late", "messages were answered late", "messages to the worker were answered late",
 		}, withWorker},
 		"a restart and loops while a machine is sick": {func(r *run) {
-			plantSickness(r, second, func() func() {
+			plantSickness(r, sickness{movesWorker: true}, second, func() func() {
 				r.cluster.OK(names[0], "restart", "--now")
 				for i := range mostTerms + 2 {
 					r.cluster.OK(names[0], "leader", "transfer", "--to", names[1+i%2])
@@ -117,10 +117,17 @@ func findPlanted(t *testing.T, faults map[string]planted) {
 	}
 }
 
-// plantSickness does harm under the name of a sickness that is to cost nothing.
-func plantSickness(r *run, length time.Duration, harm func() (end func())) {
+// plantSickness does harm under the name of a sickness of a follower without the worker, which is to cost nothing.
+func plantSickness(r *run, s sickness, length time.Duration, harm func() (end func())) {
 	begin := func(*run, fault) (string, func(), error) { return "planted", harm(), nil }
-	r.sicken(r.cluster.T.Context(), fault{kind: &kind{name: "sick", sick: &sickness{}, begin: begin}, length: length})
+	f := fault{kind: &kind{name: "sick", sick: &s, begin: begin}, length: length}
+	for ; ; f.seed++ {
+		victim, err := sickVictim(r, f.rng())
+		if err == nil && !r.runsWorker(victim) && victim.ID != r.seen.leader() {
+			break
+		}
+	}
+	r.sicken(r.cluster.T.Context(), f)
 }
 
 func withWorker(o *options) { o.worker = true }

@@ -26,6 +26,8 @@ const (
 type sickTime struct {
 	fault
 	before, healed, recovered moves
+	// hitsWorker means that the machine had a process of the worker.
+	hitsWorker bool
 }
 
 // moves counts what has moved from the run's beginning until a time.
@@ -84,13 +86,17 @@ func (r *run) judgeSickTimes() {
 			x.problemsOfMoves(x.before, x.healed, "while the machine was sick"),
 			x.problemsOfMoves(x.healed, x.recovered, "while it recovered"),
 		)
+		// The two times are judged apart, or the answers of a long recovery would hide those of the sickness.
+		settled := x.before.at.Add(x.kind.sick.settlesIn)
 		var late, asked int
-		for what, l := range r.lateAnswers(span{x.before.at.Add(x.kind.sick.settlesIn), x.recovered.at}) {
-			late += len(l.late)
-			asked += l.asked
-			if 100*len(l.late) > latePercent*l.asked && !r.o.untimed {
-				problems = append(problems, fmt.Sprintf("%d of %d %s were answered late: %.200s",
-					len(l.late), l.asked, what, strings.Join(l.late, ", ")))
+		for _, during := range []span{{settled, x.healed.at}, {x.healed.at, x.recovered.at}} {
+			for what, l := range r.lateAnswers(during, settled) {
+				late += len(l.late)
+				asked += l.asked
+				if 100*len(l.late) > latePercent*l.asked && !r.o.untimed {
+					problems = append(problems, fmt.Sprintf("%d of %d %s were answered late: %.200s",
+						len(l.late), l.asked, what, strings.Join(l.late, ", ")))
+				}
 			}
 		}
 		r.o.logf("FIGURE %s at %.1fs: %d of %d answers late; %d starts of the worker, %d terms, owners %v to %v",
@@ -104,7 +110,7 @@ func (r *run) judgeSickTimes() {
 
 func (x *sickTime) problemsOfMoves(from, to moves, when string) (problems []string) {
 	mostStarts := 0
-	if x.kind.sick.movesWorker {
+	if x.kind.sick.movesWorker && x.hitsWorker {
 		mostStarts = x.before.processes
 	}
 	if starts := to.launches - from.launches; starts > mostStarts {
@@ -130,10 +136,12 @@ type lateness struct {
 // lateAnswers returns the lateness in a span of time by kind of answer, so that many messages can't hide the commands.
 // A command is late if Discord has no first answer in time, and a message if its answer takes as long as that. A
 // worker has until answerLimit: its answer waits for three commits, and its pace keeps the lag of a pause for a while.
-func (r *run) lateAnswers(s span) map[string]lateness {
+// What was asked before settled doesn't count.
+func (r *run) lateAnswers(s span, settled time.Time) map[string]lateness {
 	all := map[string]lateness{}
+	counts := func(m said) bool { return m.at.After(settled) && s.meets(span{m.at, m.at}) }
 	count := func(m said, what string, isInTime bool) {
-		if !s.meets(span{m.at, m.at}) {
+		if !counts(m) {
 			return
 		}
 		l := all[what]
@@ -146,7 +154,7 @@ func (r *run) lateAnswers(s span) map[string]lateness {
 	acknowledged := r.commands.acknowledged()
 	for _, x := range r.commands.all {
 		count(x.said, "commands", acknowledged[x.id])
-		if !acknowledged[x.id] && s.meets(span{x.at, x.at}) {
+		if !acknowledged[x.id] && counts(x.said) {
 			r.o.logf("%7.1fs  /%s %d wasn't acknowledged in time", r.since(x.at), x.name, x.n)
 			r.worker.logRuns(commandJob(x.n))
 			r.commands.logRequests(x)
@@ -167,4 +175,17 @@ func (r *run) lateAnswers(s span) map[string]lateness {
 // wasSick reports whether a machine was sick in a span of time, so that the worker may have been paused.
 func (r *run) wasSick(s span) bool {
 	return slices.ContainsFunc(r.sickTimes, func(x sickTime) bool { return s.meets(span{x.before.at, x.healed.at}) })
+}
+
+// runsWorker reports whether a node has a process of the worker.
+func (r *run) runsWorker(n *node) bool {
+	w := r.worker
+	if w == nil {
+		return false
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return slices.ContainsFunc(w.starts, func(start *workerStart) bool {
+		return start.Alive() && strings.Contains(start.Dir, "/"+n.ID+"-home-")
+	})
 }
