@@ -20,9 +20,9 @@ const (
 func (t Timeouts) slowTrip() time.Duration { return t.Heartbeat / slowShare }
 func (t Timeouts) slowFor() time.Duration  { return slowHeartbeats * t.Heartbeat }
 
-// slowLine returns the round trip above which a follower's line counts as slow. With more than three voters the limit is
-// lower, because the leader has to ask a majority before it answers a follower (see Vouched). That answer then takes up
-// to three round trips, and a follower that gets it too late stops acting.
+// slowLine returns the round trip above which a follower's line counts as slow. With more than three voters the limit
+// is lower, because the leader has to ask a majority before it answers a follower (see Vouched). That answer then takes
+// up to three round trips, and a follower that gets it too late stops acting.
 func (w *wire) slowLine() time.Duration {
 	if w.hasManyVoters.Load() {
 		return w.slowTrip * 2 / 3

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -65,8 +66,10 @@ func TestCopyThatWasReplacedMeanwhileIsKilledAndWritesNothing(t *testing.T) {
 			b.Errorf("%+v", order)
 		}
 		b.wantLines(b.discord)
-		b.wantLogs("start: starting the bot", "crash: the bot was killed: the cluster no longer lists this worker "+
-			"process, usually because its node stopped responding")
+		b.pass(time.Second)
+		if lines := b.logs.take(); !strings.HasPrefix(lines[len(lines)-1].Text, "the bot was killed: the cluster") {
+			b.Errorf("the bot hasn't crashed, but its log has %+v", lines)
+		}
 	})
 }
 

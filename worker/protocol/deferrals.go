@@ -326,7 +326,7 @@ func (d deferrer) deferralIsDue(in *Interaction, age, limit, least time.Duration
 		d.host.emit(Measure{in.Bot})
 	}
 	distance := d.list.distance
-	distance.RoundTrip += in.slowCommit()
+	distance.RoundTrip += d.slowCommit()
 	after := max(distance.Wait(limit, in.ID, time.UnixMilli(in.readAt)), least)
 	if !d.host.due(d.now() + after - age) {
 		return false
@@ -336,9 +336,11 @@ func (d deferrer) deferralIsDue(in *Interaction, age, limit, least time.Duration
 }
 
 // slowCommit returns how much earlier an interaction has to be deferred because commits are slow, as on a slow line.
-// A deferral is committed before it is sent. That can take several times as long as the interaction's own commit: it
+// A deferral is committed before it is sent. That can take several times as long as the host's last commit: it
 // may wait for an earlier entry, and for a slow leader to give the leadership away.
-func (in *Interaction) slowCommit() time.Duration { return 4 * max(in.commitTook-usualCommit, 0) }
+func (d deferrer) slowCommit() time.Duration {
+	return 4 * max(d.host.commitTimer.estimate(d.now())-usualCommit, 0)
+}
 
 // deferAfter says whether an interaction needs a deferral, and when. limit is the age at which it is deferred if
 // Discord is near; a node that is far from Discord defers earlier. least is the time that has to pass in any case,

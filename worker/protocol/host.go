@@ -58,6 +58,7 @@ type Host struct {
 	sweepAt   Time
 	sweepCall *Call
 
+	commitTimer  commitTimer
 	logSync      logSync
 	interactions []*botInteractions
 	// menuWrites counts the menus that the copies have written, and so numbers each write.
@@ -69,6 +70,7 @@ type Host struct {
 func (h *Host) Step(at Moment, state *fsm.State) (next Time) {
 	h.at = at
 	h.next = nextPeriod(at.Now, sweepEvery)
+	h.commitTimer.noteEnd(at.Now)
 	h.readInteractions(state)
 	for _, s := range h.supervisors {
 		s.step(state)
@@ -89,6 +91,7 @@ func (h *Host) Step(at Moment, state *fsm.State) (next Time) {
 	h.workers = slices.DeleteFunc(h.workers, func(c *WorkerCopy) bool { return c.shutdown.phase == over })
 	h.clients = slices.DeleteFunc(h.clients, func(c *ClientCopy) bool { return c.shutdown.phase == over })
 	h.sweep(state)
+	h.commitTimer.start(at.Now, h.actions)
 	if !h.Idle() {
 		h.due(nextPeriod(at.Now, beatEvery))
 	}

@@ -3,7 +3,6 @@ package protocol
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
@@ -23,8 +22,6 @@ type Interaction struct {
 	guild discord.Snowflake
 	// readAt is when the cluster read the interaction from Discord, in Unix milliseconds.
 	readAt int64
-	// commitTook is how much later this node has applied it.
-	commitTook time.Duration
 	// recordName is the name of the interaction's deferral record in the replicated state.
 	recordName string
 
@@ -111,24 +108,23 @@ func (h *Host) readInteractions(state *fsm.State) {
 			}
 		}
 		list.defersForClients = defersForClients
-		list.addNew(b, h.at.Wall)
-		list.dropOld(h.at.Wall - fsm.InteractionLife)
+		oldestValid := h.at.Wall - fsm.InteractionLife
+		list.addNew(b, oldestValid)
+		list.dropOld(oldestValid)
 		list.noteLateCommands(b, h.at.Wall)
 		followed = append(followed, list)
 	}
 	h.interactions = followed
 }
 
-// addNew adds the journal's new interactions, except those whose token has expired by the time wall.
-func (list *botInteractions) addNew(b *fsm.Bot, wall int64) {
-	oldestValid := wall - fsm.InteractionLife
+// addNew adds the journal's new interactions, except those that were read before the time oldestValid.
+func (list *botInteractions) addNew(b *fsm.Bot, oldestValid int64) {
 	for e := range b.RetainedFrom(list.read + 1) {
 		if e.Type != discord.EventInteractionCreate || e.At < oldestValid || e.Blanked() {
 			continue
 		}
 		in := &Interaction{Interaction: deferral.Parse(e.Raw), Bot: list.bot, Pos: e.Pos, shard: e.Shard, readAt: e.At}
 		in.guild = e.Guild
-		in.commitTook = millis(wall - e.At)
 		in.run.stage = notBegun
 		in.recordName = fsm.DeferralName(in.Token)
 		list.all = append(list.all, in)
