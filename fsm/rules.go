@@ -176,6 +176,9 @@ const RulesLostCopies = 11
 // RulesUnanswered are the first rules whose nodes all know the message that says that the bot didn't respond.
 const RulesUnanswered = 11
 
+// RulesSkippedClicks are the first rules whose nodes all mark the record of a deferred click that they have run.
+const RulesSkippedClicks = 12
+
 // RulesOutdated are the first rules under which a node can be marked as outdated.
 const RulesOutdated = 12
 

@@ -156,6 +156,21 @@ func TestInteractionThatHasRunIsNotTakenForSkipped(t *testing.T) {
 	})
 }
 
+func TestInteractionThatGetsAStopsNoticeIsListed(t *testing.T) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
+		const notice = "Back soon."
+		b := newAbsentBot(t)
+		b.OK("joe", "stop", "--notice", notice)
+		ids := b.interact()
+		b.isHeld.Store(false)
+		b.OK("joe", "resume")
+		b.comeBack()
+		b.wantShown(ids, notice, notice, notice)
+		b.wantListed(len(ids))
+	})
+}
+
 func TestEachExpiredInteractionIsListed(t *testing.T) {
 	t.Parallel()
 	simtest.Run(t, func(t *testing.T) {

@@ -49,7 +49,7 @@ func (h *Host) withdrawDeferral(a protocol.Withdraw) {
 		})
 		err = late.Withdraw(ctx)
 		if err == nil && a.WasSkipped {
-			h.listWithdrawn(a.Interaction)
+			h.listAcknowledged(a.Interaction, skippedWhenDeferred)
 		}
 		return fsm.Result{}, err
 	})
@@ -137,7 +137,7 @@ func (h *Host) measureDistance(bot string) {
 }
 
 // nodeObserver adds a node's own request to the story of its interaction, if Discord has accepted it. A story is the
-// record of what became of an event, which operators can look up.
+// record of what became of an event, which operators can look up. A stop's notice is added to the list of errors too.
 type nodeObserver struct {
 	host        *Host
 	interaction *protocol.Interaction
@@ -149,6 +149,9 @@ type nodeObserver struct {
 func (o nodeObserver) Observe(r story.Request, waits story.Wait) {
 	h := o.host
 	accepted := waits == "" && r.Status/100 == 2
+	if accepted && o.end == story.Stopped {
+		h.listAcknowledged(o.interaction, refusedWhileStopped)
+	}
 	if !accepted || h.o.Stories == nil {
 		return
 	}

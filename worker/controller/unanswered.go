@@ -15,7 +15,8 @@ import (
 
 // This file adds the interactions that a worker hasn't answered to the list of errors, each once. The copy's node lists
 // those that the copy has run, and those that it has skipped without a deferral. A deferred one may also be dropped
-// without any copy, so it is listed by the node that withdraws its deferral.
+// without any copy, so it is listed by the node that withdraws its deferral. One that came during a stop is listed by
+// the node whose notice Discord has accepted.
 
 // The reasons why an interaction has got no answer. Each but the first follows its subject.
 const (
@@ -24,6 +25,7 @@ const (
 	expiredWhileBusy    = "expired before the bot could begin it"
 	skippedByReplay     = "waited for the bot, and was skipped because of the setting worker_replay"
 	skippedWhenDeferred = "was deferred by a node, and then skipped or dropped before the bot could begin it"
+	refusedWhileStopped = "came while the bot was stopped, and its user has got the notice"
 )
 
 // listNeverAnswered lists a command that the worker has run and not answered, unless a handler in Go or a client has.
@@ -68,8 +70,8 @@ func (c *Copy) listSkipped(e *fsm.Entry, reason string) {
 	}
 }
 
-// listWithdrawn lists an interaction that a node has deferred, and that the worker has never run.
-func (h *Host) listWithdrawn(in *protocol.Interaction) {
+// listAcknowledged lists an interaction that a node has acknowledged, and that the worker has never run.
+func (h *Host) listAcknowledged(in *protocol.Interaction, reason string) {
 	var release uint64
 	h.o.Backend.View(func(s *fsm.State) {
 		if b := s.Bot(in.Bot); b != nil {
@@ -90,7 +92,7 @@ func (h *Host) listWithdrawn(in *protocol.Interaction) {
 	if e := h.recentEvent(in.Bot, in.Pos); e != nil && !e.Blanked() {
 		event = shard.StoryEvent(e, runs.generation)
 	}
-	runs.listNotRun(event, skippedWhenDeferred)
+	runs.listNotRun(event, reason)
 }
 
 func (r *runs) listNotRun(event story.Event, reason string) {

@@ -40,6 +40,8 @@ type history struct {
 	setAt, removedAt uint64
 	// chatAt is set for a member.
 	chatAt uint64
+	// hasMutedRemoval means that the listeners have missed the object's removal, since it was back at setAt.
+	hasMutedRemoval bool
 	// A voice state has last changed its channel at movedAt, to channel.
 	movedAt uint64
 	channel discord.Snowflake
@@ -96,8 +98,15 @@ func (h *history) noteVoiceState(e *fsm.Entry) {
 	h.channel = now
 }
 
-// IsUndone reports whether what an event is about is gone by now. The event has been added.
-func (l *Later) IsUndone(e *fsm.Entry) bool {
+// IsUndoneAfterLogin reports whether an event from after the bot's login stays out. The event has been added. The
+// deletion of a channel, a role or the like always runs (see NoteMuted), so its creation does too.
+func (l *Later) IsUndoneAfterLogin(e *fsm.Entry) bool {
+	s, _ := subjectOf(e)
+	return l.isUndone(e) && (s.effect != creates || !s.kind.isMadeByRequest())
+}
+
+// isUndone reports whether what an event is about is gone by now.
+func (l *Later) isUndone(e *fsm.Entry) bool {
 	s, isKnown := subjectOf(e)
 	if !isKnown {
 		return false
@@ -121,7 +130,7 @@ func (l *Later) Supersedes(e *fsm.Entry, guilds *cache.Cache) Reason {
 	hasLeftItsVoiceChannel := s.effect != removes && h.movedAt > e.Pos
 	hasNewerChat := l.objects[object{kind: member, guild: e.Guild, id: s.user}].chatAt > e.Pos
 	switch {
-	case l.IsUndone(e) || hasLeftItsVoiceChannel:
+	case l.isUndone(e) || hasLeftItsVoiceChannel:
 		return Undone
 	case s.effect != creates && h.setAt > e.Pos:
 		return Replaced
@@ -144,12 +153,16 @@ func (l *Later) NoteMuted(e *fsm.Entry, self discord.Snowflake, isBeforeLogin bo
 	joinsGuild := s.kind == member || (s.kind == guild && string(jsonscan.Get(e.Raw, "unavailable")) != "false")
 	joinsVoice := s.kind == voiceState && e.Join == fsm.JoinNew
 	isNewMessage := s.kind == message && s.user != self && !isBeforeLogin
+	h := l.objects[s.object]
 	var takenBackAt uint64
 	switch {
+	case s.effect == removes && !isToggle: // a member who comes back has lost all roles, so that join has to run
+		l.note(s.object, func(h *history) { h.hasMutedRemoval = true })
+	case s.effect == removes:
+		takenBackAt = h.setAt
+	case h.hasMutedRemoval && e.Pos <= h.setAt: // the next removal ends the stay that the listeners know of
 	case s.effect == creates && (isToggle || joinsGuild || joinsVoice || isNewMessage):
-		takenBackAt = l.objects[s.object].removedAt
-	case s.effect == removes && isToggle: // a member who comes back has lost all roles, so that join has to run
-		takenBackAt = l.objects[s.object].setAt
+		takenBackAt = h.removedAt
 	}
 	if takenBackAt <= e.Pos {
 		return

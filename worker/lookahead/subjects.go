@@ -46,6 +46,11 @@ const (
 // isPartOfGuild reports whether libraries cache the objects of a kind with their guild, and requests change them.
 func (k kind) isPartOfGuild() bool { return k >= guildSettings && k <= voiceState }
 
+// isMadeByRequest reports whether a bot may have made an object of a kind itself, and know it from the response.
+func (k kind) isMadeByRequest() bool {
+	return slices.Contains([]kind{role, channel, sound, stage, scheduledEvent, moderationRule, invite, integration}, k)
+}
+
 // object identifies what an event is about.
 type object struct {
 	kind      kind

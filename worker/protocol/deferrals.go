@@ -109,6 +109,7 @@ func (h *Host) watchInteractions(state *fsm.State) {
 		worker := consumerOf(state, fsm.ConsumerRef{Bot: list.bot, Consumer: fsm.WorkerConsumer})
 		d := deferrer{host: h, list: list, bot: state.Bot(list.bot), worker: worker}
 		d.standsBack = h.leavesRequestsToOthers(state, worker)
+		d.findsSkippedClicks = d.bot.WorkerDefers() && state.Rules >= fsm.RulesSkippedClicks
 		list.watched = slices.DeleteFunc(list.watched, func(in *Interaction) bool {
 			in.watch.listed = !h.closed && d.step(in)
 			return !in.watch.listed
@@ -124,6 +125,8 @@ type deferrer struct {
 	worker *fsm.Consumer
 	// standsBack means that the host acts only for the interactions that its own programs have got.
 	standsBack bool
+	// findsSkippedClicks means that the worker's clicks are deferred, and that each node marks those which it has run.
+	findsSkippedClicks bool
 }
 
 // leavesRequestsToOthers reports whether this node lacks Discord, and another node of the worker doesn't. If this node
@@ -225,7 +228,7 @@ func (d deferrer) followRecord(in *Interaction, r deferral.Record, age time.Dura
 		return false
 	case r.Outcome == deferral.Unsent: // no response of Discord is recorded yet
 		d.sendDeferral(in, age, ownRev)
-	case isClick && (r.Notice != deferral.NoNotice || !d.bot.WorkerDefers()):
+	case isClick && (r.Notice != deferral.NoNotice || !d.findsSkippedClicks):
 		return false
 	case d.isAbandoned(in, &r, age):
 		r.Withdrawn = true
@@ -245,9 +248,17 @@ func (d deferrer) sendWithdrawal(in *Interaction, r deferral.Record, ownRev uint
 		isUntold := r.Notice == deferral.NoNotice && r.ClaimedAt == 0 && r.Stub == 0
 		wasSkipped := isUntold && d.bot.WorkerDefers() && !in.hasRunHere()
 		d.host.emit(Withdraw{Call: d.beginRequest(in), Interaction: in, WasSkipped: wasSkipped})
-	} else if d.host.due(in.watch.changedAt + withdrawAgainAfter) {
+	} else if d.host.due(in.watch.changedAt + withdrawAgainAfter + d.waitForRunner(in)) {
 		d.proposeRecord(in, r)
 	}
+}
+
+// waitForRunner returns how long this node leaves a withdrawal to a node that may have run the interaction.
+func (d deferrer) waitForRunner(in *Interaction) time.Duration {
+	if d.bot.WorkerDefers() && !in.hasRunHere() {
+		return runnersLead
+	}
+	return 0
 }
 
 // sendRefusal answers a command that came while the bot was stopped, and reports whether more may follow. The state has
@@ -387,10 +398,7 @@ func (d deferrer) isAbandoned(in *Interaction, r *deferral.Record, age time.Dura
 	if d.list.defersForClients {
 		wait = withdrawClientAfter
 	}
-	if d.bot.WorkerDefers() && !in.hasRunHere() {
-		wait += runnersLead
-	}
-	hasWaited := d.now()-max(in.watch.lastOpenAt, in.watch.changedAt) >= wait
+	hasWaited := d.now()-max(in.watch.lastOpenAt, in.watch.changedAt) >= wait+d.waitForRunner(in)
 	// A node sets ClaimedAt before it delivers the program's answer, and the delivery may take until DeliverWithin
 	// later.
 	mayBeDelivering := millis(d.host.at.Wall-r.ClaimedAt) <= deferral.DeliverWithin

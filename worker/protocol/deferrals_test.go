@@ -39,7 +39,7 @@ func TestOldInteractionsAreNotWatchedDuringAReplay(t *testing.T) {
 	record := deferral.Record{Type: deferral.Deferred, Outcome: deferral.Accepted, Withdrawn: true}
 	r.apply(&fsm.PutDeferral{Bot: "default", Name: fsm.DeferralName("t0"), Now: r.wall(), Record: record})
 	step(time.Second, true)
-	actions := step(time.Second+withdrawAgainAfter, true)
+	actions := step(time.Second+withdrawAgainAfter+runnersLead, true)
 	if len(actions) != 1 {
 		t.Fatalf("with contact, the node does %+v", actions)
 	}
@@ -72,5 +72,46 @@ func TestReturningNodeWaitsBeforeItWithdrawsADeferral(t *testing.T) {
 	}
 	if n := actionsAt(time.Minute+withdrawAfter+runnersLead+sweepEvery, true); n != 1 {
 		t.Errorf("%d actions after the wait, want the proposal of the withdrawal", n)
+	}
+}
+
+// actionsOfOtherNode has the worker run an interaction of a type without an answer, and gives it a record. It returns
+// what a node that hasn't run the interaction does within some time.
+func (r *rig) actionsOfOtherNode(interactionType int, record deferral.Record, within time.Duration) (all []Action) {
+	r.connectShard()
+	p := r.login(link.Message{}, 0)
+	fields := fmt.Sprintf(`"application_id":"7","type":%d,"token":"t","data":{"name":"x"},`, interactionType)
+	r.commitWith(discord.EventInteractionCreate, r.now, fields)
+	p.pass(time.Second)
+	r.apply(&fsm.PutDeferral{Bot: "default", Name: fsm.DeferralName("t"), Now: r.wall(), Record: record})
+	other := &Host{}
+	for now := Time(0); now <= within; now += sweepEvery {
+		r.m.View(func(_ uint64, s *fsm.State) {
+			other.Step(Moment{Now: now, Wall: r.wall() + now.Milliseconds(), Contact: true}, s)
+		})
+		all = append(all, other.Actions()...)
+	}
+	return all
+}
+
+// A node of the rules 11 leaves no mark when it has run a click, so the others can't take that click for skipped.
+func TestClickIsTakenForSkippedOnlyIfEachRunnerWouldObject(t *testing.T) {
+	const click = 3
+	record := deferral.Record{Type: deferral.DeferredUpdate, Outcome: deferral.Accepted}
+	for rules, want := range map[fsm.Rules]int{{N: 11}: 0, {N: fsm.KnownRules}: 1} {
+		r := newRigUnder(rules, "{}", link.Settings{Defer: true})
+		if got := r.actionsOfOtherNode(click, record, time.Minute); len(got) != want {
+			t.Errorf("under the rules %d, the node does %+v", rules.N, got)
+		}
+	}
+}
+
+// Discord has failed the runner's withdrawal. Any other node would list the command as skipped.
+func TestRunnerRepeatsItsWithdrawalFirst(t *testing.T) {
+	const command = 2
+	record := deferral.Record{Type: deferral.Deferred, Outcome: deferral.Accepted, Withdrawn: true}
+	r := newRigWith(link.Settings{Defer: true})
+	if got := r.actionsOfOtherNode(command, record, withdrawAgainAfter+sweepEvery); len(got) > 0 {
+		t.Errorf("the other node does %+v", got)
 	}
 }

@@ -43,10 +43,14 @@ func newRig() *rig { return newRigWith(link.Settings{Overlap: true}) }
 func newRigWith(settings link.Settings) *rig { return newConfiguredRig("{}", settings) }
 
 func newConfiguredRig(config string, settings link.Settings) *rig {
+	return newRigUnder(fsm.Rules{N: fsm.KnownRules}, config, settings)
+}
+
+func newRigUnder(rules fsm.Rules, config string, settings link.Settings) *rig {
 	r := &rig{Host: &Host{Self: fsm.NodeRef{ID: "a", Inc: 1}}, m: fsm.NewMachine()}
 	r.Rand = func() uint64 { return r.index }
 	r.apply(&fsm.Init{ClusterID: "test"})
-	r.apply(&fsm.Rules{N: fsm.KnownRules})
+	r.apply(&rules)
 	r.apply(&fsm.Configure{Bot: "default", Config: []byte(config)})
 	r.apply(&fsm.Up{Node: r.Self, Weight: 1})
 	settings.Supervisor = 1

@@ -56,6 +56,7 @@ func TestWhichEventsOfAnOutageRun(t *testing.T) {
 		"undone, in time": {link.ReplayCurrent, []string{memberChats, memberLeaves}, 0, 2},
 		"a short visit":   {link.ReplayCurrent, []string{memberJoins, memberChanges, memberLeaves}, time.Second, 0},
 		"a return":        {link.ReplayCurrent, []string{memberLeaves, memberJoins}, time.Minute, 1},
+		"gone after all":  {link.ReplayCurrent, []string{memberLeaves, memberJoins, memberLeaves}, time.Minute, 1},
 		"on and off":      {link.ReplayCurrent, []string{reacts, unreacts}, time.Second, 0},
 		"off and on":      {link.ReplayCurrent, []string{unreacts, reacts}, time.Minute, 0},
 		"on, off and on":  {link.ReplayCurrent, []string{reacts, unreacts, reacts}, time.Minute, 1},
@@ -104,6 +105,7 @@ func TestWhichEventsFromAfterTheLoginRun(t *testing.T) {
 		"a return":              {nil, []string{memberLeaves, memberJoins}, "run run"},
 		"a deleted message":     {nil, []string{writes, edits, deletes}, "mute mute mute"},
 		"the bot's own message": {nil, []string{botWrites, deletes}, "mute run"},
+		"a deleted role":        {nil, []string{roleIsMade, "GUILD_ROLE_DELETE 'role_id':'2'"}, "run run"},
 		"a short call":          {nil, []string{entersVoice, movesInVoice, leavesVoice}, "mute mute mute"},
 		"a second call":         {nil, []string{entersVoice, leavesVoice, entersVoice}, "mute mute run"},
 		"a join and a move":     {nil, []string{entersVoice, movesInVoice}, "run run"},
@@ -151,6 +153,27 @@ func TestPairAroundTheLoginIsMutedWhole(t *testing.T) {
 		if !slices.Equal(p.modes, []string{modeMute, modeMute}) {
 			t.Errorf("the modes are %q", p.modes)
 		}
+	}
+}
+
+// A member leaves voice and comes back during the outage, and leaves again when the bot is back.
+func TestListenersLearnThatAnEarlierStayHasEnded(t *testing.T) {
+	r := newRigWith(link.Settings{Replay: link.ReplayCurrent, Pace: true, LoadTimeoutMS: 30_000})
+	r.connectShard()
+	first := r.login(link.Message{}, 0)
+	r.commitAll("GUILD_CREATE 'id':'1'", entersVoice)
+	first.tick = time.Second
+	first.pass(healthyAfter)
+	r.exit(first.copy)
+	r.commitAll(leavesVoice, entersVoice)
+	r.run(10 * time.Second)
+	p := r.login(link.Message{Busy: true}, 0)
+	p.modes = nil
+	r.commitAll(leavesVoice)
+	p.sendReady(link.Message{})
+	p.pass(time.Second)
+	if !slices.Equal(p.modes, []string{modeMute, modeMute, modeRun}) {
+		t.Errorf("the modes are %q", p.modes)
 	}
 }
 

@@ -129,7 +129,7 @@ func (s *superseding) judge(v *view, e *fsm.Entry) (why lookahead.Reason, isKnow
 	}
 	if isBeforeLogin {
 		why = s.later.Supersedes(e, v.bot.Cache())
-	} else if s.later.IsUndone(e) {
+	} else if s.later.IsUndoneAfterLogin(e) {
 		why = lookahead.Undone
 	}
 	givesWayToNewer := why != "" && waited > supersededAfter
