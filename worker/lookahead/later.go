@@ -38,8 +38,8 @@ type Later struct {
 // history has the positions of the newest events about an object.
 type history struct {
 	setAt, removedAt uint64
-	// chatAt is set for a member.
-	chatAt uint64
+	// chatAt and joinedAt are set for a member.
+	chatAt, joinedAt uint64
 	// hasMutedRemoval means that the listeners have missed the object's removal, since it was back at setAt.
 	hasMutedRemoval bool
 	// A voice state has last changed its channel at movedAt, to channel.
@@ -61,6 +61,9 @@ func (l *Later) Add(e *fsm.Entry, self discord.Snowflake) {
 	}
 	if s.kind == voiceState {
 		l.note(s.object, func(h *history) { h.noteVoiceState(e) })
+	}
+	if e.Type == discord.EventGuildMemberAdd {
+		l.note(s.object, func(h *history) { h.joinedAt = e.Pos })
 	}
 	switch {
 	case e.Type == discord.EventMessageCreate: // most events are messages, so they take no memory each
@@ -111,11 +114,13 @@ func (l *Later) isUndone(e *fsm.Entry) bool {
 	if !isKnown {
 		return false
 	}
-	isGone := func(o object) bool { return l.objects[o].removedAt > e.Pos }
+	isRemoved := l.objects[s.object].removedAt > e.Pos
 	if s.kind == voiceState { // any event but a join also ends a stay that the listeners may know of
-		return e.Join == fsm.JoinNew && isGone(s.object)
+		return e.Join == fsm.JoinNew && isRemoved
 	}
-	hasLostItsObject := s.effect != removes && isGone(s.object)
+	// The messages and reactions of a member who has left still stand, so a listener can act on them after a return.
+	isGone := func(o object) bool { return l.objects[o].removedAt > max(e.Pos, l.objects[o].joinedAt) }
+	hasLostItsObject := s.effect != removes && isRemoved
 	return hasLostItsObject || slices.ContainsFunc(s.dependencies(e), isGone)
 }
 

@@ -103,6 +103,8 @@ func TestWhichEventsFromAfterTheLoginRun(t *testing.T) {
 		"off, and gone":         {nil, []string{unreacts, memberLeaves}, "run run"},
 		"a short visit":         {nil, []string{memberJoins, memberChanges, memberLeaves}, "mute mute mute"},
 		"a return":              {nil, []string{memberLeaves, memberJoins}, "run run"},
+		"chat, and a return":    {nil, []string{memberChats, memberLeaves, memberJoins}, "run run run"},
+		"on, and a return":      {nil, []string{reacts, memberLeaves, memberJoins, unreacts}, "mute run run mute"},
 		"a deleted message":     {nil, []string{writes, edits, deletes}, "mute mute mute"},
 		"the bot's own message": {nil, []string{botWrites, deletes}, "mute run"},
 		"a deleted role":        {nil, []string{roleIsMade, "GUILD_ROLE_DELETE 'role_id':'2'"}, "run run"},
