@@ -48,6 +48,8 @@ type dockerProject struct {
 	bot    string
 	app    *pm2.App
 	mounts []mount
+	// folder is the project's path on its host, without links.
+	folder string
 
 	notes    []string
 	warnings []warning
@@ -155,7 +157,7 @@ func (d *dockerProject) checkWithoutContainers(output string, f *Folder) {
 // take makes a container the bot's.
 func (d *dockerProject) take(c *container, output string) {
 	d.bot = c.Name
-	project := cmp.Or(valuesOf(output, "folder")...)
+	d.folder = cmp.Or(valuesOf(output, "folder")...)
 	workDir := path.Clean("/" + c.Config.WorkingDir)
 	env := c.variables()
 	// places has the paths in the bot's folder, by those in the container.
@@ -164,11 +166,11 @@ func (d *dockerProject) take(c *container, output string) {
 		places[workDir] = ""
 	}
 	for _, m := range c.Mounts {
-		inProject, isInProject := below(m.Source, project)
+		inProject, isInProject := below(m.Source, d.folder)
 		at, isInside := below(m.Destination, workDir)
 		if rest, isAbove := below(workDir, m.Destination); isAbove {
 			m.Source = path.Join(m.Source, rest)
-			inProject, isInProject = below(m.Source, project)
+			inProject, isInProject = below(m.Source, d.folder)
 			isInside = true
 		}
 		switch {
@@ -186,7 +188,7 @@ func (d *dockerProject) take(c *container, output string) {
 		case isInPlace:
 		case isOfHost || slices.Contains(valuesOf(output, "file"), m.Source):
 			d.notes = append(d.notes, fmt.Sprintf("%s: %s stays behind; if the bot needs that, copy it into %s",
-				c.Name, m, project))
+				c.Name, m, d.folder))
 			continue
 		case slices.Contains(valuesOf(output, "detached"), m.Name):
 			d.mounts = append(d.mounts, mount{path: at})
@@ -249,31 +251,6 @@ func (d *dockerProject) movePaths(places map[string]string) {
 				})
 				break
 			}
-		}
-	}
-}
-
-// planProject tells what Docker has of the chosen copy.
-func (p *planner) planProject() {
-	d := &p.bot.docker
-	p.notes = append(p.notes, d.notes...)
-	p.warnings = append(p.warnings, d.warnings...)
-	p.problems = append(p.problems, d.problems...)
-}
-
-// noteContainers names a machine's containers of the bot from which nothing is taken, and those that are only stopped.
-func (p *planner) noteContainers(where string, old *oldBot, isNew func(key string) bool) {
-	for _, s := range old.starters {
-		if s.list != containers || s.name == "" || !isNew("container "+s.name) {
-			continue
-		}
-		if p.bringsData() && !p.lacksChoice && s.name != p.bot.docker.bot {
-			p.note("the volumes and variables of the container %s on %s stay behind; "+
-				"--from takes them if it names the folder of its compose file, or one that it mounts", s.name, where)
-		}
-		if !s.startsBot() {
-			p.note("`docker compose up` on %s would start the old bot; once the cluster runs the bot, "+
-				"take %s out of its compose file, and run `docker rm %s` there", where, s.name, s.name)
 		}
 	}
 }

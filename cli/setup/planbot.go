@@ -134,7 +134,7 @@ func (p *planner) planData() {
 		parts = append(parts, "send "+strings.Join(b.secretFiles, ", ")+" as secrets")
 	}
 	if p.cluster != nil && p.choosesAnew() && !p.isInstalledInAdvance() {
-		parts = append(parts, "drop all files that the cluster has got before, and what it has got from pm2")
+		parts = append(parts, "drop all files that the cluster has got before, and what it has got from pm2 or Docker")
 	}
 	if len(parts) > 0 {
 		p.add(step{action: bringData}, "from %s: %s", b.source, strings.Join(parts, "; "))

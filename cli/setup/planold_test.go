@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/botnode/botnode/cli/setup/pm2"
 	"github.com/botnode/botnode/internal/hosts/ssh"
 )
 
@@ -37,6 +38,15 @@ func from(text string) change {
 			f.request.From, _ = ParseFolder(text)
 			f.bot.source = f.request.From
 		}
+	}
+}
+
+// inDocker takes the data from a folder that has the container bot-1, among some entries.
+func inDocker(entries ...string) change {
+	return func(f *facts) {
+		from("old:/srv/bot")(f)
+		f.oldAtFrom = listed(entries...)
+		f.bot.docker = dockerProject{bot: "bot-1", folder: "/srv/bot", app: &pm2.App{}}
 	}
 }
 
@@ -92,6 +102,12 @@ func TestThePlanOfAMove(t *testing.T) {
 			cure: "log in there as root, and run: docker update --restart=no bot-1 && docker stop bot-1",
 			has:  "the volumes and variables of the container bot-1 on a stay behind"},
 		{name: "a stopped container", changes: []change{lists("docker stopped bot-1")}, has: "`docker compose up` on a"},
+		{name: "a container beside pm2", changes: []change{inDocker("docker stopped bot-1", "saved stopped bot")},
+			cure: "add all of these but that of today's bot, and keep any older bot off yourself: " +
+				"--not-bot old:/srv/bot:bot --not-bot old:/srv/bot:bot-1"},
+		{name: "the container has the data", changes: []change{
+			inDocker("docker stopped bot-1", "saved stopped bot"), notBots("old:/srv/bot:bot"),
+		}, has: "from old:/srv/bot: replicate data"},
 		{name: "each program is named before the stop of any", changes: []change{on("a", func(m *machine) {
 			m.rivals = []rival{{pid: "7", name: "bot.js"}, {pid: "8", name: "bot.js"}, {pid: "9", name: "web.js"}}
 		})}, cure: rival{pid: "7"}.cure() + "\n" + rival{pid: "9"}.cure()},

@@ -16,7 +16,11 @@ RUN npm ci --omit=dev
 COPY . .
 # For worker.compose.yaml: the paths that the bot writes become links into the volume.
 ARG FILES
-RUN for path in $(echo "$FILES" | tr , ' '); do rm -rf "$path" && ln -s "/data/$path" "$path" || exit 1; done
+RUN set -e; for path in $(echo "$FILES" | tr , ' '); do \
+      mkdir -p "$(dirname "$path")"; \
+      rm -rf "$path"; \
+      ln -s "/data/${path%/}" "${path%/}"; \
+    done
 
 USER 65532:65532
 ENV BOTNODE_DATA_DIR=/data

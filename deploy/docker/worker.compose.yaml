@@ -1,7 +1,8 @@
 # Your own bot on one machine. Copy this file into the bot's folder as compose.yaml, beside worker.Dockerfile and
 # worker.Dockerfile.dockerignore. See docs/install.md.
 
-# The files and folders that the bot writes, with commas between them. They are kept in the volume, and in the backups.
+# The folders and files that the bot writes, with commas between them. They are kept in the volume, and in the backups.
+# A file that is named here can be written, but not renamed or deleted: for that, name its folder.
 x-files: &files data
 
 services:

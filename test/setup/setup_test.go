@@ -327,6 +327,7 @@ func TestUpgrade(t *testing.T) {
 		s.hasVersion(m, later)
 	}
 	s.counts()
+	s.run(0, "botnode doctor")
 	s.useVersion(later, now)
 	s.run(1, "botnode setup --yes --upgrade", "newer than this one")
 }

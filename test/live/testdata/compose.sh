@@ -1,4 +1,4 @@
-# An owner's bot under Docker Compose: with the manual's compose file, and on its way out of Docker.
+# An owner's bot under Docker Compose: with the manual's compose file, in a panel's container, and on its way out of Docker.
 . /live/checks.sh
 export HOME=/root PATH=/root/package/usr/bin:$PATH
 # The machine has no buildx.
@@ -30,7 +30,7 @@ has_images() {
 	cp /live/docker-compose ~/.docker/cli-plugins/
 	systemctl start docker
 	docker load --quiet --input /live/botnode.tar
-	programs=(/bin/{node,sh,rm,ln,tr,cp,sleep})
+	programs=(/bin/{node,sh,rm,ln,tr,cp,sleep,mkdir,dirname})
 	libraries=$(ldd "${programs[@]}" | grep -o '/lib[^ ]*' | sort -u)
 	tar -ch "${programs[@]}" $libraries /usr/share/nodejs -C /root/base bin/npm tmp |
 		docker import --change 'ENV PATH=/usr/local/bin:/bin' - node:22-slim
@@ -47,7 +47,7 @@ runs_the_manuals_file() {
 	cp /live/deploy/docker/worker.compose.yaml compose.yaml
 	echo 'services: {bot: {network_mode: host, volumes: ["/live/bot/node_modules:/node_modules:ro"]}}' \
 		> compose.override.yaml
-	docker compose run --rm --volume ./data:/old:ro --entrypoint cp bot -r /old /data/data
+	docker compose run --rm --volume ./data:/old:ro --entrypoint cp bot -rT /old /data/data
 	docker compose up --detach --build
 	logged_in own-bot-1
 	counts 42
@@ -60,11 +60,39 @@ keeps_its_data_with_new_code() {
 	cd /root/own
 	docker compose down
 	echo 'console.log("second version");' >> bot.js
+	sed -i 's|&files data$|\&files data/,var/new|' compose.yaml
 	docker compose up --detach --build
 	logged_in own-bot-1
 	docker logs own-bot-1 2>&1 | grep 'second version'
 	counts 43
+	docker compose exec bot cp /app/bot.js /app/var/new/
 	docker compose down
+	test -s /var/lib/docker/volumes/own_bot/_data/var/new/bot.js
+}
+
+# in_a_panel starts the bot as Pterodactyl does: as a user without a name, who can write only to his folder and /tmp.
+in_a_panel() {
+	docker run --detach --name panel --user 988:988 --read-only --tmpfs /tmp --cap-drop ALL --network host \
+		--env HOME=/home/container --env GREETING=hello --env BOTNODE_DISCORD_API=$api --workdir /home/container \
+		--volume /srv/panel:/home/container --volume /live/bot/node_modules:/node_modules:ro node:22-slim \
+		./botnode start --bootstrap --log-format console --files data -- node bot.js
+	logged_in panel
+	counts "$1"
+	docker kill --signal INT panel
+	[ "$(docker wait panel)" = 0 ]
+	docker rm panel
+}
+
+runs_in_a_panel() {
+	mkdir -p /srv/panel/data
+	cd /srv/panel
+	cp /live/bot/counter.js bot.js
+	cp /root/package/usr/bin/botnode .
+	echo DISCORD_TOKEN=$token > .env
+	echo 20 > data/count.json
+	chown -R 988:988 .
+	in_a_panel 21
+	in_a_panel 22
 }
 
 has_an_old_bot() {
@@ -100,6 +128,14 @@ has_an_old_bot() {
 	counts 7
 }
 
+advises_the_projects_folder() {
+	cd /root/mybot
+	DISCORD_TOKEN=$token botnode setup owner@10.0.0.1 --yes --node-env BOTNODE_DISCORD_API=$api -- node bot.js \
+		> /root/said 2>&1 || true
+	cat /root/said
+	grep -F 'add --from owner@10.0.0.1:/srv/old,' /root/said
+}
+
 # move runs setup, which has to end with the code $1 and to print the other arguments.
 move() {
 	local code=0 want=$1
@@ -129,6 +165,7 @@ moves_it_with_its_volume_and_variables() {
 	counts 9
 }
 
-checks has_a_server has_images runs_the_manuals_file keeps_its_data_with_new_code has_an_old_bot installs_beside_it \
-	is_refused_while_docker_would_start_it moves_it_with_its_volume_and_variables
+checks has_a_server has_images runs_the_manuals_file keeps_its_data_with_new_code runs_in_a_panel has_an_old_bot \
+	advises_the_projects_folder installs_beside_it is_refused_while_docker_would_start_it \
+	moves_it_with_its_volume_and_variables
 finish
