@@ -1,6 +1,10 @@
 # A discord.js bot and botnode in one image. Copy this file into the bot's repository. It needs the botnode image, which
 # `make image` builds in botnode's repository.
 # For discord.py, start from python:3-slim, install with pip, and run python in the last line.
+# Run it with worker.compose.yaml, or by hand:
+#
+#     docker build --file worker.Dockerfile --tag mybot .
+#     docker run --detach --stop-timeout 135 --volume mybot:/data --env DISCORD_TOKEN --env BOTNODE_BOOTSTRAP=true mybot
 FROM node:22-slim
 COPY --from=botnode /botnode /usr/local/bin/botnode
 # botnode needs the system's CA certificates, which the Node.js image lacks.
