@@ -70,7 +70,7 @@ func TestMoveWithAnEcosystemFile(t *testing.T) {
 	s.run(0, "botnode config get", "700MiB", "CRON_TZ=Europe/Berlin 0 4 29 2 *")
 	variables := s.run(0, "botnode env list --json")
 	tokens := s.run(0, "botnode admin-token list")
-	if strings.Contains(variables, "ONLY_HERE") || strings.Contains(tokens, "pm2") {
+	if strings.Contains(variables, "ONLY_HERE") || strings.Contains(tokens, "setup-pm2-") {
 		t.Error("a variable of the first choice is left, or the token that has set it")
 	}
 

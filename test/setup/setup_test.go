@@ -5,10 +5,14 @@ package setup
 import (
 	"bytes"
 	"encoding/json"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/testkit/netlab"
@@ -257,6 +261,25 @@ func TestProblemsAreFoundBeforeAnyChange(t *testing.T) {
 		s.on(m, "! ls /etc/botnode && ! ls /usr/local/bin/botnode && ! grep ':1BBD .* 0A ' /proc/net/tcp")
 	}
 	s.run(0, "! ls botnode-project.yaml ~/.config/botnode/*")
+}
+
+// Something takes the look's connection, as a firewall may that then drops it.
+func TestAWaitSaysThatDiscordIsNotReached(t *testing.T) {
+	longForm(t)
+	s := newSite(t, 1).withPythonBot()
+	ln, err := s.Laptop.Listen("tcp", s.Laptop.Addr.String()+":7399")
+	must(t, err)
+	firewall := &httptest.Server{Listener: ln, Config: &http.Server{
+		Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }),
+	}}
+	firewall.Start()
+	t.Cleanup(firewall.Close)
+	command := s.begin("botnode setup --yes --node-env BOTNODE_DISCORD_API=" + firewall.URL + "/api/v10 root@a" + python)
+	cause := regexp.MustCompile(`waiting: .*the status says: .*Discord`)
+	wait.Within(t, "a wait names its cause", 3*time.Minute, func() error {
+		return wait.That(cause.MatchString(command.Log()), "the output is:\n%s", command.Log())
+	})
+	t.Log(command.Log())
 }
 
 func TestNoSecondCluster(t *testing.T) {
