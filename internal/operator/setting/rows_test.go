@@ -90,7 +90,11 @@ func TestReferenceHasEveryRow(t *testing.T) {
 
 // TestManualAgreesWithTheRows checks the table of configuration.md that links each key of a worker to its page.
 func TestManualAgreesWithTheRows(t *testing.T) {
-	effects := map[string]string{setting.WithoutRestart: "immediately", setting.AtNextStart: "at the next start"}
+	effects := map[string]string{
+		setting.Immediately:    "immediately",
+		setting.WithoutRestart: "immediately",
+		setting.AtNextStart:    "at the next start",
+	}
 	lines := regexp.MustCompile("(?m)^\\| \\[?`(worker_\\w+)`[^|]*\\| ([^|]+) \\| ([^|]+) \\|$").
 		FindAllStringSubmatch(readFile(t, "docs/configuration.md"), -1)
 	if len(lines) == 0 {
@@ -103,6 +107,19 @@ func TestManualAgreesWithTheRows(t *testing.T) {
 		}
 		if value, _ := row.Type.Parse(line[2]); string(value) != row.Default || line[3] != effects[row.Effect] {
 			t.Errorf("docs/configuration.md says %s, but the row has %s and %q", line[0], row.Default, row.Effect)
+		}
+	}
+}
+
+// TestManualExplainsEachKeyOfAWorker: a key that only the reference lists is one that nobody finds.
+func TestManualExplainsEachKeyOfAWorker(t *testing.T) {
+	var manual strings.Builder
+	for _, page := range []string{"configuration.md", "day-to-day.md", "large-bots.md", "overlap.md"} {
+		manual.WriteString(readFile(t, "docs/"+page))
+	}
+	for _, row := range setting.Rows {
+		if strings.HasPrefix(row.Key, "worker_") && !strings.Contains(manual.String(), row.Key) {
+			t.Errorf("add %s to the table of docs/configuration.md", row.Key)
 		}
 	}
 }
