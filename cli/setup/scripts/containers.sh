@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # Describes what Docker has of the folder $1. It needs rivals.sh and starters.sh. Besides their lines, it prints:
 #
 #   container JSON   for each container of the folder
@@ -18,15 +19,17 @@ for id in $(ask_docker ps --all --quiet); do
 	done
 done
 volumes=$(ask_docker volume ls --quiet) || volumes=
-[ -z "$volumes" ] ||
+if [ -n "$volumes" ]; then
+	# shellcheck disable=SC2086 # each name is an argument
 	ask_docker volume inspect --format '{{if or .Options (ne .Driver "local")}}detached {{.Name}}{{end}}' $volumes
+fi
 for file in compose.yaml compose.yml docker-compose.yaml docker-compose.yml; do
 	[ -f "$file" ] || continue
 	project=$({
 		sed -n 's/^COMPOSE_PROJECT_NAME=//p' .env 2>/dev/null
 		sed -n 's/^name:\([^#]*\).*/\1/p' "$file"
 		printf '%s\n' "${old_folder##*/}"
-	} | head -n 1 | tr A-Z a-z | tr -cd 'a-z0-9_-')
+	} | head -n 1 | tr '[:upper:]' '[:lower:]' | tr -cd 'a-z0-9_-')
 	printf 'compose %s\n' "$project"
 	ask_docker volume ls --quiet --filter "label=com.docker.compose.project=$project" | sed 's/^/volume /'
 	break

@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # Enters the folder $1, and fails if a link among its paths $2... can't be followed. It leaves those as the arguments.
 cd -- "$1" || exit 1
 shift
@@ -5,6 +6,7 @@ shift
 owner=$(stat -c %u .)
 if [ "$(id -u)" = 0 ] && [ "$owner" != 0 ]; then
 	groups=$(id -G "$owner" 2>/dev/null || echo 65534)
+	# shellcheck disable=SC2016 # the inner shell expands them
 	for path; do
 		find -L "./$path" -exec readlink -fz {} + 2>/dev/null
 	done | owner=$owner groups=$groups xargs -0r sh -c 'for file; do

@@ -1,4 +1,6 @@
+# shellcheck shell=bash disable=SC2164 # a check ends at the first command that fails
 # An owner's bot under Docker Compose: with the manual's compose file, in a panel's container, and on its way out of Docker.
+# shellcheck source=test/live/testdata/checks.sh
 . /live/checks.sh
 export HOME=/root PATH=/root/package/usr/bin:$PATH
 # The machine has no buildx.
@@ -31,8 +33,8 @@ has_images() {
 	systemctl start docker
 	docker load --quiet --input /live/botnode.tar
 	programs=(/bin/{node,sh,rm,ln,tr,cp,sleep,mkdir,dirname})
-	libraries=$(ldd "${programs[@]}" | grep -o '/lib[^ ]*' | sort -u)
-	tar -ch "${programs[@]}" $libraries /usr/share/nodejs -C /root/base bin/npm tmp |
+	mapfile -t libraries < <(ldd "${programs[@]}" | grep -o '/lib[^ ]*' | sort -u)
+	tar -ch "${programs[@]}" "${libraries[@]}" /usr/share/nodejs -C /root/base bin/npm tmp |
 		docker import --change 'ENV PATH=/usr/local/bin:/bin' - node:22-slim
 }
 
