@@ -39,6 +39,8 @@ class WorkState {
   awaitsEvent = false;
   /** Some of the work has awaited a timer, and has gone on in the background. */
   hasGoneIntoBackground = false;
+  /** One of longTimers is short, and leads into the background only together with the timers before it. */
+  hasSleptTooOften = false;
   /** When the work last began or ended an operation, or made or continued a promise. A timer alone doesn't count. */
   lastActiveAt = performance.now();
   /** When the work last had a callback for input or output. */

@@ -20,6 +20,15 @@ const LIBRARY_MS = 5000;
 /** How long a process is watched if it doesn't log in, such as a sharding manager. */
 const LOGIN_MS = 60_000;
 
+/** What the log says of each way in which the wait can end before the program has loaded. */
+const EARLY_ENDS = {
+  byNode: "it hasn't finished, and new chat or a voice join has ended the wait",
+  timeout: "it hasn't finished, and the setting worker_load_timeout has ended the wait",
+  patience: "it hasn't finished, and the limit of 5 s for work that no ready listener awaits has ended the wait",
+  // Work that keeps sleeping may be a periodic job.
+  sleeps: 'it may not have finished, since the limit of 2 s for all its sleeps together has ended the wait',
+};
+
 /** @type {Start | undefined} is undefined while no start is being watched */
 let start;
 
@@ -74,8 +83,8 @@ class Start {
 class Wait {
   /** @type {Map<string, number>} how many milliseconds the wait has lasted for each of its reasons */
   reasons = new Map();
-  /** The program was still at work when PATIENCE_MS ended the wait. */
-  hasTimedOut = false;
+  /** One of EARLY_ENDS, if the program was still at work when goesOn ended the wait. */
+  earlyEnd = '';
   #reason = 'its own code';
   #checkedAt = performance.now();
   /** When a ready listener was last found at work. */
@@ -92,9 +101,11 @@ class Wait {
     if (listenerWorks) {
       this.#listenerWorkedAt = now;
     } else if (!this.#isBusy(listeners, now) && !this.#isBusy(rest, now)) {
+      const listenerSleeps = isListening && !listeners.awaitsEvent && listeners.sleepsTooLong();
+      if (listenerSleeps || listeners.hasSleptTooOften || rest.hasSleptTooOften) this.earlyEnd = EARLY_ENDS.sleeps;
       return false;
     } else if (now - this.#listenerWorkedAt >= PATIENCE_MS) {
-      this.hasTimedOut = true;
+      this.earlyEnd = EARLY_ENDS.patience;
       return false;
     }
     this.reasons.set(this.#reason, (this.reasons.get(this.#reason) ?? 0) + now - this.#checkedAt);
@@ -179,8 +190,8 @@ function joinStart(code) {
  * @param {() => boolean} options.isListening reports whether a ready listener hasn't returned
  * @param {() => boolean} options.isGivenUp reports whether the node has ceased to wait
  * @param {() => void} options.onBusy is called first, unless the program has loaded already
- * @param {(reasons: Map<string, number>, limit: string) => void} loaded gets the milliseconds for each reason, and the
- *   limit that has ended the wait, or ''
+ * @param {(reasons: Map<string, number>, earlyEnd: string) => void} loaded gets the milliseconds for each reason, and
+ *   one of EARLY_ENDS or ''
  */
 function whenLoaded({ timeoutMs, isListening, isGivenUp, onBusy }, loaded) {
   const awaited = (start ??= new Start());
@@ -199,8 +210,8 @@ function whenLoaded({ timeoutMs, isListening, isGivenUp, onBusy }, loaded) {
     }
     awaited.waiters--;
     awaited.stopUnlessAwaited();
-    if (isLoading) loaded(wait.reasons, hasTimeLeft ? 'new chat or a voice join' : 'the setting worker_load_timeout');
-    else loaded(wait.reasons, wait.hasTimedOut ? 'the limit of 5 s for work that no ready listener awaits' : '');
+    if (isLoading) loaded(wait.reasons, hasTimeLeft ? EARLY_ENDS.byNode : EARLY_ENDS.timeout);
+    else loaded(wait.reasons, wait.earlyEnd);
   };
   outsideWork(() => setImmediate(check, true));
 }

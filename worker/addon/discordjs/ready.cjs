@@ -42,14 +42,14 @@ function whenListening(client, ready, waited = 0) {
 /**
  * Tells the bot's owner what events have waited for, who would otherwise see a silence without a cause.
  * @param {Map<string, number>} reasons the milliseconds for each
- * @param {string} limit what has ended the wait before the program had loaded, or ''
+ * @param {string} earlyEnd says what has ended the wait before the program had loaded, or ''
  */
-function logWait(reasons, limit) {
+function logWait(reasons, earlyEnd) {
   const total = [...reasons.values()].reduce((sum, ms) => sum + ms, 0);
   if (total < LOGGED_WAIT_MS) return;
   const seconds = (/** @type {number} */ ms) => `${(ms / 1000).toFixed(1)} s`;
   const main = [...reasons].filter(([, ms]) => ms >= total / 10).map(([what, ms]) => `${what} (${seconds(ms)})`);
-  const end = limit && `; it hasn't finished, and ${limit} has ended the wait`;
+  const end = earlyEnd && `; ${earlyEnd}`;
   link.say(`events waited ${seconds(total)} for the program to load: ${main.join(', ')}${end}`);
 }
 
@@ -187,9 +187,9 @@ class Readiness {
       isGivenUp: () => this.#eventsWait && this.hasRunEvent,
       onBusy: () => logouts === this.#logouts && onBusy(),
     };
-    whenLoaded(options, (reasons, limit) => {
+    whenLoaded(options, (reasons, earlyEnd) => {
       if (logouts !== this.#logouts) return;
-      if (this.#eventsWait && !this.#putOff) logWait(reasons, limit);
+      if (this.#eventsWait && !this.#putOff) logWait(reasons, earlyEnd);
       loaded();
     });
   }

@@ -64,7 +64,12 @@ class Work extends WorkState {
 
   /** Reports whether some of the work waits for an event or for a long timer, and so may never end. */
   mayNeverEnd() {
-    return this.awaitsEvent || this.hasGoneIntoBackground || [...this.longTimers].some(isLive);
+    return this.awaitsEvent || this.sleepsTooLong();
+  }
+
+  /** Reports whether some of the work waits for a timer that leads into the background, or has done so. */
+  sleepsTooLong() {
+    return this.hasGoneIntoBackground || [...this.longTimers].some(isLive);
   }
 
   /** Stops watching the work. After the last work, the hooks are removed. */
@@ -124,6 +129,7 @@ function notePause(timer, ms, file) {
   const { work } = context;
   if (context.pausedMs + (Number(ms) || 0) > PAUSES_MS) {
     work.longTimers.add(timer);
+    work.hasSleptTooOften ||= Number(ms) <= PAUSES_MS;
     work.onLongTimer(timer, Number(ms));
   } else {
     work.operations.set(timer, { what: `a timer in ${file}`, askedAt: Infinity });

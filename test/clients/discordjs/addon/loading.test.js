@@ -293,6 +293,28 @@ test('work that no listener awaits counts for five seconds', async (t) => {
   assert.match(await logOfWait(node), /waited [4-6]\.\d s .* hasn't finished, and the limit of 5 s/);
 });
 
+describe('the log says whether sleeps have ended the wait', { concurrency: 4 }, () => {
+  for (const [name, code] of Object.entries({
+    'in a listener': 'ready(() => loop(400))',
+    'in work that no listener awaits': 'ready(() => { loop(100); })',
+    "with a package's sleep": `ready(() => loop(200, require('./lib/node_modules/delay')))`,
+    'with one long sleep': 'ready(async () => { await db.query(1500); await sleep(60_000); await load(); })',
+  })) {
+    test(name, async (t) => {
+      assert.match(await logOfWait(await run(t, code)), /may not have finished, since the limit of 2 s/);
+    });
+  }
+
+  test('and a reminder or an interval has not', async (t) => {
+    const node = await run(t, `ready(async () => {
+      setInterval(() => sleep(10), 100);
+      await sleep(1500);
+      setTimeout(console.log, 60_000);
+    })`);
+    assert.doesNotMatch(await logOfWait(node), /has ended the wait/);
+  });
+});
+
 test('the bound ends a load that never does', async (t) => {
   const node = await run(t, 'ready(() => load(600_000))', { load_timeout_ms: 1500 });
   assert.match(await logOfWait(node), /the setting worker_load_timeout has ended the wait$/);
@@ -303,7 +325,8 @@ test('the log says that the node has ended the wait', async (t) => {
   const node = await run(t, `ready(async () => { await sleep(1500); console.log('slept'); await load(600_000); })`);
   await node.printed('slept');
   node.event('run', 2, 'MESSAGE_CREATE', message(2, ''));
-  assert.match(await logOfWait(node), /new chat or a voice join has ended the wait$/);
+  const log = await node.until(() => node.lines.find((line) => line.startsWith('botnode: events waited')));
+  assert.match(log, /new chat or a voice join has ended the wait$/);
 });
 
 for (const code of ['ready(() => { load(1000); })', 'loaded()']) {

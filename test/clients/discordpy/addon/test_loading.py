@@ -73,6 +73,11 @@ class Loading(WithNode):
         await self.run_cases(["sleep_then_load", "unawaited_silent_query"], "loaded")
         self.assertRegex(self.stderr(), r"for the program to load: a timer in starts.py:\d+ \(\S+ s\)")
         self.assertRegex(self.stderr(), r"for the program to load: driver in starts.py:\d+ \(\S+ s\)")
+        self.assertNotIn("has ended the wait", self.stderr())
+
+    async def test_the_log_says_that_sleeps_have_ended_the_wait(self):
+        await self.run_cases(["fast_loop"], "not loaded")
+        self.assertIn("it may not have finished, since the limit of 2 s", self.stderr())
 
     async def test_the_bound_ends_the_wait(self):
         await self.launch_bots(load_timeout_ms=1500)

@@ -84,6 +84,13 @@ class Loading:
         self.has_lost_patience = bool(counted) and (now - self._listener_worked_at >= PATIENCE)
         return counted[0].what if counted and not self.has_lost_patience else None
 
+    def sleeps_too_long(self) -> bool:
+        """Reports whether work that may be loading goes on, and has ceased to count because of its sleeps."""
+        return any(
+            (task in timers.slept_too_often) or (task in timers.in_background and _name_of(task).endswith(_LISTENER))
+            for task in filter(self._counts, self.tasks())
+        )
+
     def _may_end_soon(self, operation: Operation, now: float) -> bool:
         return (operation.future is None) or (now - self._first_seen.setdefault(operation.future, now) < PATIENCE)
 

@@ -36,6 +36,13 @@ LOGGED_WAIT = 1.0
 LISTENER_TIMEOUT = 10.0
 LISTENER_POLL = 0.05
 
+# What the log says of each way in which the wait can end before the program has loaded.
+_BY_NODE = "it hasn't finished, and new chat or a voice join has ended the wait"
+_BY_TIMEOUT = "it hasn't finished, and the setting worker_load_timeout has ended the wait"
+_BY_PATIENCE = "it hasn't finished, and the limit of 5 s for work that no ready listener awaits has ended the wait"
+# Work that keeps sleeping may be a periodic job.
+_BY_SLEEPS = "it may not have finished, since the limit of 2 s for all its sleeps together has ended the wait"
+
 _starts: weakref.WeakKeyDictionary[Any, Loading] = weakref.WeakKeyDictionary()  # by client, until it has loaded
 
 
@@ -110,11 +117,15 @@ class Ready:
             cpu_used = time.thread_time() - cpu_before
             await sleep(max(LOAD_POLL, cpu_used * PROGRAM_SHARE))
             reasons[reason] = reasons.get(reason, 0) + time.monotonic() - began
-        limit = "the limit of 5 s for work that no ready listener awaits" if loading.has_lost_patience else ""
+        early_end = ""
         if quiet_turns < QUIET_TURNS:
-            limit = "new chat or a voice join" if time.monotonic() < deadline else "the setting worker_load_timeout"
+            early_end = _BY_NODE if time.monotonic() < deadline else _BY_TIMEOUT
+        elif loading.has_lost_patience:
+            early_end = _BY_PATIENCE
+        elif loading.sleeps_too_long():
+            early_end = _BY_SLEEPS
         if self._link.load_timeout:
-            _log_wait(reasons, limit)
+            _log_wait(reasons, early_end)
 
     def _is_given_up(self) -> bool:
         """Reports whether the node has ceased to wait for the loading."""
@@ -125,14 +136,14 @@ class Ready:
             self._link.send("ready", shards=sorted(self.shards), **state)
 
 
-def _log_wait(reasons: dict[str, float], limit: str) -> None:
+def _log_wait(reasons: dict[str, float], early_end: str) -> None:
     """Tells the bot's owner what events have waited for, who would otherwise see a silence without a cause."""
     total = sum(reasons.values())
     if total < LOGGED_WAIT:
         return
     longest = max(reasons.values())
     main = [f"{what} ({took:.1f} s)" for what, took in reasons.items() if took >= min(total / 10, longest)]
-    end = f"; it hasn't finished, and {limit} has ended the wait" if limit else ""
+    end = f"; {early_end}" if early_end else ""
     warn(f"events waited {total:.1f} s for the program to load: {', '.join(main)}{end}")
 
 

@@ -51,6 +51,8 @@ PAUSES = 2.0
 # How long they have lasted for the running code.
 _paused: ContextVar[float] = ContextVar("botnode_paused", default=0.0)
 in_background: weakref.WeakSet[Any] = weakref.WeakSet()  # the tasks
+# Those of them that a short sleep has led there, together with the sleeps before it.
+slept_too_often: weakref.WeakSet[Any] = weakref.WeakSet()
 _logging_in: weakref.WeakSet[Any] = weakref.WeakSet()
 
 
@@ -93,6 +95,8 @@ def _pause(delay: float) -> None:
     task = asyncio.current_task()
     if (task is None) or (task in _logging_in):
         return
+    if (delay <= PAUSES) and (not runs_in_background()) and (not is_short_pause(delay)):
+        slept_too_often.add(task)
     _paused.set(_paused.get() + delay)
     if runs_in_background():
         in_background.add(task)
