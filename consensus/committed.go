@@ -27,7 +27,9 @@ type committedLog struct {
 func (l committedLog) StoreLog(log *raft.Log) error { return l.StoreLogs([]*raft.Log{log}) }
 
 // StoreLogs appends entries.
-func (l committedLog) StoreLogs(logs []*raft.Log) error { return l.LogStore.StoreLogs(stamped(logs)) }
+func (l committedLog) StoreLogs(logs []*raft.Log) error {
+	return l.LogStore.StoreLogs(l.keeper.history.stamped(logs))
+}
 
 // DeleteRange deletes entries, both ends included.
 func (l committedLog) DeleteRange(lo, hi uint64) error {

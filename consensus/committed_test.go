@@ -198,3 +198,23 @@ func TestReplacedLogIsNoHistory(t *testing.T) {
 		}
 	})
 }
+
+// TestRestoreBeginsNoTerm: raft ends a restore with the same kind of entry with which it begins a term.
+func TestRestoreBeginsNoTerm(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		c, leader, saved := savedCluster(t, 3, onDisk(simtest.Dir(t), nil))
+		before, _ := leader.commits.history.find(leader.LastIndex())
+		if before.Began == 0 {
+			t.Fatalf("the leader doesn't know when its term began: %+v", before)
+		}
+		time.Sleep(time.Second) // on the virtual clock, so that the restore has another time
+		must(t, leader.RestoreSnapshot(t.Context(), restoration(saved, nil)))
+		index := c.commit("b 2")
+		c.EnsureSame()
+		for _, n := range c.Live() {
+			if after, known := n.commits.history.find(index); !known || after.differsFrom(before) {
+				t.Errorf("%s: the term was %+v, and is %+v after the restore", n.id, before, after)
+			}
+		}
+	})
+}

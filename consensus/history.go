@@ -108,10 +108,9 @@ const stampLen = 8
 // stamped returns entries with the time of each term's first entry in that entry's extensions. The store's checksum
 // covers those, but not the time itself, so a flipped bit there would make healthy nodes stop. Older versions store
 // and send extensions as they are. stamped doesn't change its argument.
-func stamped(entries []*raft.Log) []*raft.Log {
+func (h history) stamped(entries []*raft.Log) []*raft.Log {
 	for i, e := range entries {
-		beginsTerm := e.Type == raft.LogNoop
-		if !beginsTerm || len(e.Extensions) > 0 {
+		if len(e.Extensions) > 0 || !h.beginsTerm(e, entries[:i]) {
 			continue
 		}
 		first := *e
@@ -120,6 +119,19 @@ func stamped(entries []*raft.Log) []*raft.Log {
 		entries[i] = &first
 	}
 	return entries
+}
+
+// beginsTerm reports whether an entry is known to be its term's first. pending are the entries before it that aren't
+// stored yet. The type alone doesn't tell, since raft also ends a restore with a no-op.
+func (h history) beginsTerm(e *raft.Log, pending []*raft.Log) bool {
+	if e.Type != raft.LogNoop {
+		return false
+	}
+	if len(pending) > 0 {
+		return pending[len(pending)-1].Term != e.Term
+	}
+	previous, known := h.find(e.Index - 1)
+	return known && previous.Term != e.Term
 }
 
 func (h history) entry(index uint64) (e raft.Log, ok bool) {
