@@ -1,6 +1,6 @@
 # The repository's chores. Each is one command that can be typed as well.
 .PHONY: build demo check test test-overlapping test-short test-long build-race test-race test-race-all lint
-.PHONY: test-clients test-workers test-browser test-packages bench load soak release image clean gotestsum
+.PHONY: test-clients test-workers test-browser test-packages bench load soak site release image clean gotestsum
 
 build:
 	go build -o bin/ ./cmd/...
@@ -123,7 +123,7 @@ test-workers:
 	@echo "Not run here, but by test/workers/run -short: $(SLOW)"
 	@echo "Not run here, but by .ci/release workers: the bots with better-sqlite3"
 
-# The console in Chromium, on nodes that are killed under it. Skipped where no browser is.
+# The site in Chromium, and the console, on nodes that are killed under it. Skipped where no browser is.
 test-browser:
 	test/clients/install
 	cd test/browser && go test -short -count=1 -timeout 10m ./...
@@ -147,6 +147,10 @@ load:
 # Faults that end no process, which must not use more and more.
 soak:
 	go test ./test/chaos -count=1 -run 'TestSoak$$' -v -timeout 3h -chaos.time $(TIME)
+
+# The manual as a site, in bin/site. A dead link fails the build.
+site:
+	tools/site/build
 
 # Archives, packages and checksums for six systems in dist/ (docs/install.md).
 release:

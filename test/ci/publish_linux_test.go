@@ -21,7 +21,7 @@ func contents(t *testing.T, name string) string {
 func TestWorkflowsOnlyCallScripts(t *testing.T) {
 	command := regexp.MustCompile(`(?m)\brun: (.*)$`)
 	oneScript := regexp.MustCompile(`^(?:make release|((?:\.ci|tools)/[a-z]+)(?: [^;&|]*)?)$`)
-	for _, name := range []string{"push", "scheduled", "tag"} {
+	for _, name := range []string{"push", "scheduled", "site", "tag"} {
 		commands := command.FindAllStringSubmatch(contents(t, ".github/workflows/"+name+".yml"), -1)
 		if len(commands) == 0 {
 			t.Errorf("%s runs nothing", name)

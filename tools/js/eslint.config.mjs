@@ -12,5 +12,5 @@ export default [
       'prefer-const': 'error',
     },
   },
-  { files: ['admin/console/**'], languageOptions: { globals: globals.browser } },
+  { files: ['admin/console/**', 'tools/site/**'], languageOptions: { globals: globals.browser } },
 ];

@@ -52,7 +52,10 @@ func TestErrorCodesAreSorted(t *testing.T) {
 	}
 }
 
-const manualIndex = "docs/README.md"
+const (
+	manualIndex = "docs/README.md"
+	designIndex = "docs/design/README.md"
+)
 
 // linkedPages returns the files that a text in dir links to, by path in the repository.
 func linkedPages(dir, text string) (names []string) {
@@ -80,16 +83,14 @@ func readingPaths(t *testing.T, index string) (paths [][]string) {
 	return paths
 }
 
-// TestIndexLinksEveryPage requires a direct link. For the design notes, a link to their directory is enough.
+// TestIndexLinksEveryPage requires a direct link. The design notes have an index of their own.
 func TestIndexLinksEveryPage(t *testing.T) {
 	pages := manualPages(t)
 	linked := append(linkedPages("docs", pages[manualIndex]), "README.md", manualIndex)
+	linked = append(linked, linkedPages("docs/design", pages[designIndex])...)
 	for name := range pages {
-		if strings.HasPrefix(name, "docs/design/") {
-			name = "docs/design"
-		}
 		if !slices.Contains(linked, name) {
-			t.Errorf("%s has no link to %s", manualIndex, name)
+			t.Errorf("neither %s nor %s has a link to %s", manualIndex, designIndex, name)
 		}
 	}
 }
