@@ -19,7 +19,9 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: go.mod
+          # The newest patch release. go.mod's line names the oldest, which lacks the security fixes since.
+          go-version: "1.26"
+          check-latest: true
           cache: false
       - run: make release
       - run: tools/image --dist
@@ -28,18 +30,15 @@ jobs:
           name: dist
           path: dist
 
-  publish:
-    # Nothing is published until a maintainer lists places in this variable: see CONTRIBUTING.md.
-    if: vars.PUBLISH_TO != ''
+  # Nothing is published until a maintainer lists places in PUBLISH_TO: see CONTRIBUTING.md. Each place has a job, which
+  # has only the rights that this place needs. npm and PyPI know this file and the environment by their names.
+  github:
+    if: contains(fromJSON(vars.PUBLISH_TO || '[]'), 'github')
     needs: [check, build]
     runs-on: ubuntu-latest
     environment: release
     permissions:
       contents: write
-    strategy:
-      fail-fast: false
-      matrix:
-        place: ${{ fromJSON(vars.PUBLISH_TO) }}
     steps:
       - uses: actions/checkout@v5
         with:
@@ -48,12 +47,69 @@ jobs:
         with:
           name: dist
           path: dist
-      - run: tools/publish "$PLACE" "$GITHUB_REF_NAME"
-        env: # Each job gets only the secret of its own place.
-          PLACE: ${{ matrix.place }}
-          GH_TOKEN: ${{ matrix.place == 'github' && github.token || '' }}
-          NPM_TOKEN: ${{ matrix.place == 'npm' && secrets.NPM_TOKEN || '' }}
-          PYPI_TOKEN: ${{ matrix.place == 'pypi' && secrets.PYPI_TOKEN || '' }}
-          IMAGE_TOKEN: ${{ matrix.place == 'image' && secrets.IMAGE_TOKEN || '' }}
+      - run: tools/publish github "$GITHUB_REF_NAME"
+        env:
+          GH_TOKEN: ${{ github.token }}
+
+  npm:
+    if: contains(fromJSON(vars.PUBLISH_TO || '[]'), 'npm')
+    needs: [check, build]
+    runs-on: ubuntu-latest
+    environment: release
+    permissions:
+      contents: read
+      id-token: write # for trusted publishing
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v5
+        with:
+          name: dist
+          path: dist
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24 # trusted publishing needs npm 11.5.1, which the first releases of Node.js 24 lack
+          check-latest: true
+          package-manager-cache: false
+      - run: tools/publish npm "$GITHUB_REF_NAME"
+
+  pypi:
+    if: contains(fromJSON(vars.PUBLISH_TO || '[]'), 'pypi')
+    needs: [check, build]
+    runs-on: ubuntu-latest
+    environment: release
+    permissions:
+      contents: read
+      id-token: write # for trusted publishing
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v5
+        with:
+          name: dist
+          path: dist
+      - run: tools/publish pypi "$GITHUB_REF_NAME"
+      - uses: pypa/gh-action-pypi-publish@release/v1
+        with:
+          packages-dir: bin/wheels
+
+  image:
+    if: contains(fromJSON(vars.PUBLISH_TO || '[]'), 'image')
+    needs: [check, build]
+    runs-on: ubuntu-latest
+    environment: release
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v5
+        with:
+          name: dist
+          path: dist
+      - run: tools/publish image "$GITHUB_REF_NAME"
+        env:
           IMAGE: ${{ vars.IMAGE }}
           IMAGE_USER: ${{ vars.IMAGE_USER }}
+          IMAGE_TOKEN: ${{ secrets.IMAGE_TOKEN }}

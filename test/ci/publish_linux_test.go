@@ -49,14 +49,23 @@ func TestScheduledWorkflowHasEachStepThatFitsIntoAJob(t *testing.T) {
 	}
 }
 
+func TestReleaseIsBuiltWithTheNewestPatchOfGo(t *testing.T) {
+	minor := regexp.MustCompile(`(?m)^go (\d+\.\d+)`).FindStringSubmatch(contents(t, "go.mod"))[1]
+	want := regexp.MustCompile(`go-version: "` + regexp.QuoteMeta(minor) + `"\s+check-latest: true`)
+	if !want.MatchString(contents(t, ".github/workflows/tag.yml")) {
+		t.Errorf("tag.yml doesn't match %s", want)
+	}
+}
+
 // built adds the files of a release to the repository. The programs that would build or upload only print their
 // arguments.
 const built = `
 mkdir -p dist tools deploy/docker
 cp "$source"/tools/{publish,image} tools
 cp "$source"/deploy/docker/Dockerfile deploy/docker
-for program in gh npm pipx docker go; do
-	printf '#!/bin/sh\necho "ran %s $*"\n[ "$1" != save ] || echo image >"$3"\n' $program >stubs/$program
+for program in gh npm docker go; do
+	printf '#!/bin/sh\necho "ran %s $*"\n[ "$1" != save ] || echo image >"$3"\n[ "$1" != whoami ] || [ "$NPM_USER" ]\n' \
+		$program >stubs/$program
 	chmod +x stubs/$program
 done
 (cd dist && touch botnode-1.2.3.tgz botnode-linux-x64-1.2.3.tgz botnode-1.2.3.whl && sha256sum * >SHA256SUMS)
@@ -68,13 +77,13 @@ func TestOnlyWhatIsSetUpIsPublished(t *testing.T) {
 		t.Fatal(err)
 	}
 	const withImage = "tools/image --dist >/dev/null; tools/image --dist >/dev/null; "
+	const launcherLast = `linux-x64-1.2.3.tgz\n.*--tag latest ./dist/botnode-1.2.3.tgz\n$`
 	for _, c := range []struct {
 		script, want string
 		code         int
 	}{
 		{"tools/publish github v1.2.3", "GH_TOKEN is not set", 2},
-		{"tools/publish npm v1.2.3", "NPM_TOKEN is not set", 2},
-		{"tools/publish pypi v1.2.3", "PYPI_TOKEN is not set", 2},
+		{"tools/publish npm v1.2.3", "npm has no login", 2},
 		{"IMAGE=a/b IMAGE_USER=u tools/publish image v1.2.3", "IMAGE_TOKEN is not set", 2},
 		{"tools/publish mars v1.2.3", "unknown place", 2},
 		{"GH_TOKEN=canary tools/publish github v1.2.4", "no release 1.2.4", 2},
@@ -82,8 +91,10 @@ func TestOnlyWhatIsSetUpIsPublished(t *testing.T) {
 		{"rm dist/SHA256SUMS; tools/image --dist", "make release", 1},
 		{withImage + "grep -c botnode_image.tar dist/SHA256SUMS", `^1\n$`, 0},
 		{"GH_TOKEN=canary tools/publish github v1.2.3", "create v1.2.3 .*dist/SHA256SUMS.* --draft", 0},
-		{"NPM_TOKEN=canary tools/publish npm v1.2.3", `linux-x64-1.2.3.tgz\n.*/botnode-1.2.3.tgz\n$`, 0},
-		{"PYPI_TOKEN=canary tools/publish pypi v1.2.3", "upload .*1.2.3.whl", 0},
+		{"ACTIONS_ID_TOKEN_REQUEST_URL=canary tools/publish npm v1.2.3", launcherLast, 0},
+		{"NPM_USER=anna tools/publish npm v1.2.3", launcherLast, 0},
+		{"touch dist/botnode-1.2.3-rc.1.tgz; NPM_USER=anna tools/publish npm v1.2.3-rc.1", "--tag next", 0},
+		{"tools/publish pypi v1.2.3 >/dev/null; ls bin/wheels", `^botnode-1.2.3.whl\n$`, 0},
 		{withImage + "IMAGE=a/b IMAGE_USER=u IMAGE_TOKEN=canary tools/publish image v1.2.3", "push a/b:1.2.3", 0},
 	} {
 		out, code := run(t, "source='"+source+"'"+built+c.script)

@@ -46,6 +46,8 @@ func (r *Release) NPMBinary(s System, binary []byte) (File, error) {
 func (r *Release) npmPackage(name string, fields manifest, program File) (File, error) {
 	all := manifest{
 		"name": name, "version": r.Version, "description": summary, "homepage": homepage, "license": license,
+		// With trusted publishing, npm refuses a package that doesn't name the repository whose workflow publishes it.
+		"repository": map[string]string{"type": "git", "url": "git+" + homepage + ".git"},
 	}
 	maps.Copy(all, fields)
 	text, err := json.MarshalIndent(all, "", "  ")

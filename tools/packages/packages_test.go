@@ -2,6 +2,8 @@ package packages
 
 import (
 	"bytes"
+	"compress/gzip"
+	"io"
 	"strings"
 	"testing"
 	"time"
@@ -49,6 +51,20 @@ func TestEverySystemHasItsOwnFilesWithTheSameBytes(t *testing.T) {
 	} {
 		if first[name] == nil {
 			t.Errorf("there is no %s", name)
+		}
+	}
+}
+
+func TestNPMPackagesNameTheirRepository(t *testing.T) {
+	r := testRelease("1.2.3")
+	for _, f := range []File{made(t)(r.NPMLauncher()), made(t)(r.NPMBinary(Systems[0], nil))} {
+		archive, err := gzip.NewReader(bytes.NewReader(f.Content))
+		if err != nil {
+			t.Fatal(err)
+		}
+		files, err := io.ReadAll(archive)
+		if err != nil || !bytes.Contains(files, []byte(`"url": "git+https://github.com/botnode/botnode.git"`)) {
+			t.Errorf("%s lacks repository.url, which trusted publishing needs: %v", f.Name, err)
 		}
 	}
 }
