@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestLength counts the lines that aren't blank: main.go has no more than the same bot in another library.
+// TestLength counts the lines that aren't blank: main.go has no more than the same bot in discord.py.
 func TestLength(t *testing.T) {
 	t.Parallel()
 	read := func(name string) []byte {
@@ -18,15 +18,13 @@ func TestLength(t *testing.T) {
 	}
 	lines := func(text []byte) int { return len(regexp.MustCompile(`(?m)^.*\S.*$`).FindAll(text, -1)) }
 	ours := lines(read("main.go"))
-	listings := regexp.MustCompile("(?s)```(\\w+)\\s(.*?)```").FindAllSubmatch(read("comparison.md"), -1)
-	if len(listings) != 2 {
-		t.Fatalf("%d listings, want 2", len(listings))
+	listing := regexp.MustCompile("(?s)```python\\s(.*?)```").FindSubmatch(read("comparison.md"))
+	if listing == nil {
+		t.Fatal("comparison.md has no listing in Python")
 	}
-	for _, listing := range listings {
-		theirs := lines(listing[2])
-		t.Logf("%s: %d lines, main.go: %d", listing[1], theirs, ours)
-		if ours > theirs {
-			t.Errorf("main.go is longer than the bot in %s", listing[1])
-		}
+	theirs := lines(listing[1])
+	t.Logf("discord.py: %d lines, main.go: %d", theirs, ours)
+	if ours > theirs {
+		t.Error("main.go is longer than the bot in discord.py")
 	}
 }

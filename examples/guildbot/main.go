@@ -1,5 +1,5 @@
 // Command guildbot has support tickets, an economy, moderation and a message log. All of it survives the death of any
-// node. comparison.md has the same bot in discord.py and in poise.
+// node. comparison.md has the same bot in discord.py.
 package main
 
 import (
