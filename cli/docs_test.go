@@ -27,6 +27,7 @@ import (
 func reference(extra []*cobra.Command) string {
 	var b strings.Builder
 	b.WriteString("# Reference\n\nThis page is generated from the code by `go test ./cli -run Reference -update`.\n")
+	explained := map[string]bool{} // the explanations in the table of start
 	section := func(title, intro string, scopes ...scope) {
 		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n| flag | environment | file key | default | |\n|---|---|---|---|---|\n", title, intro)
 		for _, d := range flags(scopes...) {
@@ -37,7 +38,14 @@ func reference(extra []*cobra.Command) string {
 			case d.scope == scopeSeed:
 				key = "`bots: NAME: " + d.key() + "`"
 			}
-			fmt.Fprintf(&b, "| `--%s` | `%s` | %s | %s | %s |\n", strings.TrimSpace(d.name+" "+pipes(d.value)), d.env(), key, defaultText(d.def), pipes(d.usage))
+			usage := pipes(d.usage)
+			if scopes[0] == scopeStart {
+				explained[usage] = true
+			} else if explained[usage] {
+				usage = "as for `start`"
+			}
+			fmt.Fprintf(&b, "| `--%s` | `%s` | %s | %s | %s |\n",
+				strings.TrimSpace(d.name+" "+pipes(d.value)), d.env(), key, defaultText(d.def), usage)
 		}
 	}
 	section("start", "Precedence: flag, environment, file. No flag takes a token as its value.\n\n"+
