@@ -188,6 +188,28 @@ func TestCommandsThatOverlapLateSpeedTheReplayUp(t *testing.T) {
 	}
 }
 
+// The second question begins late, as when the first has blocked the program. The bot is never idle after that.
+func TestOneLateBeginningDoesNotSlowTheWholeReplay(t *testing.T) {
+	const every, outage, stall = 2500 * ms, 30 * time.Second, 3500 * ms
+	r := newOutage(link.Settings{Pace: true})
+	said := 0
+	for end := r.now + outage; r.now < end; said++ {
+		r.say()
+		r.run(every)
+	}
+	back := r.now
+	p := r.login(link.Message{}, 6*time.Second)
+	p.tick = 50 * ms
+	r.now += stall
+	for ; len(r.began) < said; said++ {
+		if r.now-back >= outage {
+			t.Fatalf("the bot is still behind; the events have begun at %v", r.beginnings())
+		}
+		r.say()
+		p.pass(every)
+	}
+}
+
 // The slow command would have ended before the first ticket was opened.
 func TestSlowCommandDoesNotMakeLaterOnesOverlap(t *testing.T) {
 	const slowWork, ticketWork = 8 * time.Second, 2 * time.Second

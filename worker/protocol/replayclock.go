@@ -59,6 +59,8 @@ type replayClock struct {
 	// the clock takes them to be sent. greatestShift is the greatest of them.
 	shifts        map[fsm.ShardKey]time.Duration
 	greatestShift time.Duration
+	// beforeShift is when the last event before the latest shift began. The shift may have made newer ones meet it.
+	beforeShift Time
 }
 
 type workingEvent struct {
@@ -116,12 +118,14 @@ func (k *replayClock) overlapAnyway(working []workingEvent) bool {
 		return len(working) > 1
 	}
 	lasting := 0
-	isCausedByReplay := len(k.shifts) > 0
+	isCausedByReplay := false
 	for _, e := range working {
 		if k.readAt-e.began >= briefWork {
 			lasting++
 		}
-		if hasMetRateLimit := e.until > e.began+longestWork; hasMetRateLimit {
+		hasMetRateLimit := e.until > e.began+longestWork
+		hasMetShift := len(k.shifts) > 0 && e.began <= k.beforeShift
+		if hasMetRateLimit || hasMetShift {
 			isCausedByReplay = true
 		}
 	}
@@ -155,6 +159,7 @@ func (k *replayClock) turnTo(shard fsm.ShardKey, sentAt unixTime) {
 			k.shifts = map[fsm.ShardKey]time.Duration{}
 		}
 		k.shifts[shard] += behind
+		k.beforeShift = k.working[len(k.working)-1].began
 		k.greatestShift = max(k.greatestShift, k.shifts[shard])
 	}
 }
