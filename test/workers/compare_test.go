@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"os/signal"
 	"slices"
 	"strings"
 	"syscall"
@@ -151,6 +152,10 @@ func (x *botRun) startNodes(o setup) {
 func (x *botRun) startPlain(command []string) {
 	x.calls = &recording{path: x.path("worker.calls")}
 	env := x.directEnv(command, x.calls)
+	// A script's background job ignores SIGINT. The bot would inherit that, but doesn't inherit a caught signal.
+	if signal.Ignored(syscall.SIGINT) {
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGINT)
+	}
 	x.start = func() {
 		x.spawn("plain", testcluster.Discord, testproc.Options{Path: command[0], Args: command[1:], Env: env})
 	}
