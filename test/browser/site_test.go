@@ -77,7 +77,7 @@ func searchAnswersQuestions(b *tab, site string) {
 		{"disk_low", "errors.html#disk_low"},
 		{"--worker-overlap", "reference.html#--worker-overlap"},
 		{"uninst", "machines.html#uninstall"},
-		{"Raft snapshot", "recovery.html"},
+		{"lost quorum", "recovery.html"},
 	} {
 		b.searchFinds(c.question, c.answer)
 	}

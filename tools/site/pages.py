@@ -6,6 +6,7 @@ from html import escape
 from markdown_it import MarkdownIt
 from markdown_it.token import Token
 from mdit_py_plugins.anchors import anchors_plugin
+from mdit_py_plugins.tasklists import tasklists_plugin
 from pygments import highlight
 from pygments.formatters import HtmlFormatter
 from pygments.lexers import get_lexer_by_name
@@ -22,7 +23,8 @@ def _heading_end(_renderer: object, tokens: list[Token], index: int, *_: object)
     return f'<a class="headerlink" href="#{anchor}" title="Link to this section">#</a></{tokens[index].tag}>\n'
 
 
-_parser = MarkdownIt("commonmark").enable(["table", "strikethrough"]).use(anchors_plugin, max_level=6)
+_parser = MarkdownIt("commonmark").enable(["table", "strikethrough"])
+_parser.use(anchors_plugin, max_level=6).use(tasklists_plugin)
 _parser.add_render_rule("fence", _code_block)
 _parser.add_render_rule("code_block", _code_block)
 _parser.add_render_rule("heading_close", _heading_end)
@@ -30,7 +32,25 @@ _parser.add_render_rule("heading_close", _heading_end)
 
 def parse(markdown: str) -> list[Token]:
     """Returns a page's tokens. Each heading has its anchor as the attribute id."""
-    return list(_parser.parse(markdown))
+    tokens = list(_parser.parse(markdown))
+    _label_cells(tokens)
+    return tokens
+
+
+def _label_cells(tokens: list[Token]) -> None:
+    """Gives each cell of a table its column's title, which site.css shows on a phone."""
+    titles: list[str] = []
+    column = 0
+    for token, content in zip(tokens, tokens[1:]):
+        if token.type == "table_open":
+            titles = []
+        elif token.type == "th_open":
+            titles.append(text_of(content))
+        elif token.type == "tr_open":
+            column = 0
+        elif token.type == "td_open":
+            token.attrSet("data-column", titles[column])
+            column += 1
 
 
 def render(tokens: list[Token]) -> str:

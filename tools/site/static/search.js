@@ -3,7 +3,8 @@
 
 /** The words of a question that say nothing about its subject. */
 const FILLERS = new Set(`a about after an and are at be by can could do does for from get has have how i if in is it its
-  me my of on or s should t that the there this to was what when where which who why will with you your`.split(/\s+/));
+  many me much my need now of on or s see should t that the there this to was what when where which who why will
+  with you your`.split(/\s+/));
 
 /**
  * Returns what the forms of a word have in common: "chang" for "change", "changes" and "changed". Unlike lunr's stems,
