@@ -119,11 +119,11 @@ func (c *container) hasToken() bool {
 }
 
 func (c *container) leftBehind() string {
-	text := "the container " + c.Name + " stays behind"
+	parts := []string{"the container " + c.Name + " stays behind"}
 	for _, m := range c.Mounts {
-		text += ", with " + m.String()
+		parts = append(parts, "with "+m.String())
 	}
-	return text + "; outside of Docker, the bot doesn't reach it by the name of its service"
+	return strings.Join(parts, ", ") + "; outside of Docker, the bot doesn't reach it by the name of its service"
 }
 
 func (d *dockerProject) refuseSeveral(bots *oldBot, f *Folder) {
