@@ -18,6 +18,8 @@ const (
 	calmWait = 10 * time.Second
 	// crashWatch is how long verify watches a bot that was restored, or that has crashed lately.
 	crashWatch = 10 * time.Second
+	// returnWait is how long verify waits for a bot that is about to return to its home.
+	returnWait = time.Minute
 
 	hintStatus = "`botnode status` and `botnode logs` say why"
 )
@@ -28,6 +30,7 @@ func (r *run) verify(ctx context.Context, s step) error {
 	if err := r.awaitSpares(ctx, s.via); err != nil {
 		return err
 	}
+	awaitReturn(ctx, client)
 	restored := r.found.backup != nil
 	var st api.Status
 	err := r.awaitBot(ctx, client, &st, restored)
@@ -100,6 +103,26 @@ func lastingProblems(ctx context.Context, client *api.Client, st *api.Status) (p
 		return nil
 	})
 	return problems
+}
+
+// awaitReturn lets a bot get back to its home, which it has left if the run has restarted that node.
+func awaitReturn(ctx context.Context, client *api.Client) {
+	_ = try(ctx, returnWait, func(ctx context.Context) error { // verify tells of a bot that is still away
+		st, err := client.Status(ctx, false)
+		if err == nil && isAboutToReturn(&st) {
+			return errors.New("the bot returns to its home at a quiet moment")
+		}
+		return err
+	})
+}
+
+// isAboutToReturn reports whether the bot is away from a home that could run it, and returns by itself soon.
+func isAboutToReturn(st *api.Status) bool {
+	w := workerIn(st)
+	isAway := func(p api.Problem) bool { return p.Code == "worker_away" }
+	isReadyAtHome := func(c api.WorkerCopy) bool { return slices.Contains(w.Home.Nodes, c.Node) && c.Obstacle == "" }
+	isDue := w.Home.Failback && w.Home.Unfit == "" && w.Home.ReturnWaitMS < returnWait.Milliseconds()
+	return isDue && slices.ContainsFunc(st.Problems, isAway) && slices.ContainsFunc(w.Copies, isReadyAtHome)
 }
 
 // awaitBot reads the status into st until the bot runs. It gives up early if the bot goes on crashing, or is refused or

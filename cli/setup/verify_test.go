@@ -35,3 +35,31 @@ func TestWhenTheBotCountsAsRunning(t *testing.T) {
 		}
 	}
 }
+
+func TestWhichReturnToTheHomeIsAwaited(t *testing.T) {
+	for _, tt := range []struct {
+		name   string
+		change func(*api.Status, *api.Worker)
+		want   bool
+	}{
+		{"the home has just restarted", func(*api.Status, *api.Worker) {}, true},
+		{"at home, or pinned elsewhere", func(st *api.Status, _ *api.Worker) { st.Problems = nil }, false},
+		{"no failback", func(_ *api.Status, w *api.Worker) { w.Home.Failback = false }, false},
+		{"a late failback", func(_ *api.Status, w *api.Worker) { w.Home.ReturnWaitMS = 600_000 }, false},
+		{"an unfit home", func(_ *api.Status, w *api.Worker) { w.Home.Unfit = "its disk is full" }, false},
+		{"the home is down", func(_ *api.Status, w *api.Worker) { w.Copies = w.Copies[1:] }, false},
+		{"the home can't start it", func(_ *api.Status, w *api.Worker) {
+			w.Copies[0].Obstacle = api.WorkerInstallFailed
+		}, false},
+	} {
+		w := &api.Worker{
+			Home:   api.WorkerHome{Nodes: []string{"a"}, Failback: true, ReturnWaitMS: 10_000},
+			Copies: []api.WorkerCopy{{Node: "a"}, {Node: "b"}},
+		}
+		st := &api.Status{Problems: []api.Problem{{Code: "worker_away"}}, Bots: []api.Bot{{Worker: w}}}
+		tt.change(st, w)
+		if got := isAboutToReturn(st); got != tt.want {
+			t.Errorf("%s: it is %t, want %t", tt.name, got, tt.want)
+		}
+	}
+}
