@@ -18,6 +18,8 @@ const RETRY_MS = 200;
  * How long a program that is stopping may go on after its link has ended, so that its handlers of SIGTERM can finish.
  */
 const GRACE_MS = 10_000;
+/** Before 1.4, Bun reports an accepted upgrade as a plain response, and gives no socket. */
+const NO_UPGRADE = "this version of Bun can't connect to the node; install Bun 1.4 or newer on each server";
 /** Names this process or thread at the node. It has the time, since a process id may be used again. */
 const PROCESS = `${process.pid}.${threadId}.${Date.now()}`;
 
@@ -122,6 +124,7 @@ function connect(path, opened) {
   request.on('response', (response) => {
     response.resume();
     if (response.statusCode === 503) setTimeout(connect, RETRY_MS, path, opened);
+    else if (response.statusCode === 101) end(NO_UPGRADE);
     else end(`the node rejected the connection with status ${response.statusCode}`);
   });
   request.on('upgrade', (_, upgraded, head) => {

@@ -23,6 +23,19 @@ test('a program gets SIGTERM when it has left, once', async (t) => {
   assert.equal(node.messages.filter((m) => m.op === 'leave').length, 1);
 });
 
+test('a Bun that takes an upgrade for a response is told which version works', async (t) => {
+  const node = await FakeNode.run(t, { 'bot.js': `
+    const { prototype } = require('node:http').ClientRequest;
+    const { emit } = prototype;
+    prototype.emit = function (event, ...args) {
+      return emit.call(this, event === 'upgrade' ? 'response' : event, ...args);
+    };
+    ${CLIENT}
+  ` });
+  assert.deepEqual(await node.ended, [1, null]);
+  assert.match(node.lines.join(), /install Bun 1\.4 or newer/);
+});
+
 test('internal shards start at once, and a program without a handler ends by SIGTERM', async (t) => {
   const node = await FakeNode.run(t, { 'bot.js': CLIENT.replace('intents:', `shards: 'auto', intents:`) });
   assert.deepEqual(await node.received('ready'), { op: 'ready', shards: [0, 1], busy: false });
