@@ -60,6 +60,7 @@ type output struct {
 	everyLine    func(Line)          // is Place.Output
 	closed       chan struct{}       // closed when both pipes were read to their ends
 	lastLocation string              // file:line of the error that is being printed; the reader of stderr owns it
+	isCodeNext   bool                // the last line was that location; likewise
 	tail         tail
 
 	mu      sync.Mutex // guards what follows
@@ -151,6 +152,12 @@ func (o *output) keepIfCause(text string) {
 	if m := location.FindStringSubmatch(text); m != nil {
 		// Either the two groups for Node.js have matched, or the two for Python. The others are empty.
 		o.lastLocation = m[1] + m[3] + ":" + m[2] + m[4]
+		o.isCodeNext = true
+		return
+	}
+	isMinifiedCode := o.isCodeNext && len(text) > errorBytes
+	o.isCodeNext = false
+	if isMinifiedCode { // its beginning would only push the error out of a short quote
 		return
 	}
 	if strings.HasPrefix(text, "    at ") { // a stack follows the message, so the location belongs to no later line

@@ -156,6 +156,17 @@ error: script "start" exited with code 1`
 	}
 }
 
+func TestMinifiedCodeIsNoCause(t *testing.T) {
+	message := "Error: " + strings.Repeat("invalid config ", 20)
+	var o output
+	for _, line := range []string{"/app/main.cjs:1", strings.Repeat("let e=f(t);", 100), "   ^", "", message} {
+		o.keepIfCause(line)
+	}
+	if got := o.lastErrors(); !strings.HasPrefix(got, "Error: invalid config") {
+		t.Errorf("the cause is %q", got)
+	}
+}
+
 func TestASyntaxErrorHasItsLocation(t *testing.T) {
 	for want, lines := range map[string][]string{
 		"f(; | a.js:3: SyntaxError: x": {"/my app/a.js:3", "f(;", "  ^", "SyntaxError: x", "    at wrapSafe"},
