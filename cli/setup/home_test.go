@@ -131,7 +131,7 @@ func TestThePlanWarnsOfLocalAddresses(t *testing.T) {
 	}{
 		{"three hosts", "", "a b c", []change{inFile, from("b:bot")},
 			[]string{" in DB. ", "name only b", "away from b"}},
-		{"pm2 goes over .env", "", "a b c", []change{inFile, inPM2}, []string{" in Q. "}},
+		{"pm2 overrides .env", "", "a b c", []change{inFile, inPM2}, []string{" in Q. "}},
 		{"no such value", "", "a b c", nil, nil},
 		{"one host", "", "a", []change{inFile}, nil},
 		{"one new host", "", "a", []change{inFile, from("old:bot")}, []string{"move it to a"}},

@@ -26,7 +26,7 @@ var localAddress = regexp.MustCompile(`(?i)` + strings.Join([]string{
 	`^postgres[\w+]*://([^/]*@)?/`, // without a host, PostgreSQL's clients use its socket
 }, "|"))
 
-// localNames returns the names that have a local address. The variables go over the file, as they do in the bot.
+// localNames returns the names that have a local address. The variables override the file, as they do in the bot.
 func localNames(file envfile.File, variables map[string]string) []string {
 	isLocal := map[string]bool{}
 	entries := file.ByName()

@@ -115,7 +115,7 @@ func (p *planner) planApp(f *former) {
 		return !isSet
 	}
 	if both := slices.DeleteFunc(p.bot.envFile.Names(), isNoVariable); len(both) > 0 {
-		p.note(".env has %s too. As before, a variable goes over .env, until `botnode env unset NAME`",
+		p.note(".env has %s too. As before, a variable overrides .env, until `botnode env unset NAME`",
 			strings.Join(both, ", "))
 	}
 	if len(f.inClear) > 0 && p.bot.packed != nil && p.bot.packed.Set.Get(f.file) != nil {

@@ -157,8 +157,8 @@ func (r *run) findToken() (err error) {
 	return err
 }
 
-// tokenOfFolders returns a token that goes over those that BotToken finds. As under pm2, a variable of the app goes
-// over a .env beside it. A token that the user has set for this command goes over that of this folder's app.
+// tokenOfFolders returns a token that overrides those that BotToken finds. As under pm2, a variable of the app
+// overrides a .env beside it. A token that the user has set for this command overrides that of this folder's app.
 func (r *run) tokenOfFolders() string {
 	f := &r.bot.former
 	if f.isSaved {

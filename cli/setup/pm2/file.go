@@ -136,7 +136,7 @@ func (c *contents) app(s settings, root string) *App {
 		}
 	}
 	if s["env_production"].IsObject() {
-		a.Remarks = append(a.Remarks, "env_production goes over env, as with `pm2 start --env production`")
+		a.Remarks = append(a.Remarks, "env_production overrides env, as with `pm2 start --env production`")
 	}
 	if len(ofShell) > 0 {
 		a.Remarks = append(a.Remarks, "it passes on all of process.env; the variables of this computer are left out")

@@ -209,7 +209,7 @@ func TestTheVariablesOfAFile(t *testing.T) {
 		t.Errorf("\n got %s\nwant %s", got, want)
 	}
 	hasRemarks(t, a, "relative one in DB", "is named in URL", "a variable is left out", "over: instances; ",
-		"over: kill_timeout; ", "over: error_file, time; ", "over: env_staging, vizion", "env_production goes over env",
+		"over: kill_timeout; ", "over: error_file, time; ", "over: env_staging, vizion", "env_production overrides env",
 		"has its own: PATH", "this computer: U;")
 
 	a = readOne(t, "ecosystem.config.js",
