@@ -219,7 +219,9 @@ func TestSnapshotAndEntryBelowItAreDamaged(t *testing.T) {
 			must(t, os.WriteFile(path, b, 0o600))
 		}
 		harm("snapshots/*/state.bin", "last")
-		if got, err := tryDir(t, l.opts.Dir); err != nil || len(got) != 3 {
+		copied := simtest.Dir(t) // a node that starts replaces its damaged snapshot
+		must(t, os.CopyFS(copied, os.DirFS(l.opts.Dir)))
+		if got, err := tryDir(t, copied); err != nil || len(got) != 3 {
 			t.Fatalf("with the snapshot damaged alone: %v, %v", got, err)
 		}
 		harm("wal/*.wal", "damaged v")

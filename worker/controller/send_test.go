@@ -4,12 +4,14 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/diagnostics/botlog"
 	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/worker/link"
 	"github.com/botnode/botnode/worker/protocol"
@@ -67,7 +69,9 @@ func TestCopyThatWasReplacedMeanwhileIsKilledAndWritesNothing(t *testing.T) {
 		}
 		b.wantLines(b.discord)
 		b.pass(time.Second)
-		if lines := b.logs.take(); !strings.HasPrefix(lines[len(lines)-1].Text, "the bot was killed: the cluster") {
+		// The next start is logged at the same moment, before or after that line.
+		isKill := func(l botlog.Line) bool { return strings.HasPrefix(l.Text, "the bot was killed: the cluster") }
+		if lines := b.logs.take(); !slices.ContainsFunc(lines, isKill) {
 			b.Errorf("the bot hasn't crashed, but its log has %+v", lines)
 		}
 	})
