@@ -98,6 +98,8 @@ runs_in_a_panel() {
 }
 
 has_an_old_bot() {
+	cd /
+	rm -r /root/own /srv/panel # they have the bot's token, so setup would take them for further copies of the bot
 	mkdir -p /srv/old /root/mybot
 	cp /live/bot/counter.js /root/mybot/bot.js
 	cd /srv/old
