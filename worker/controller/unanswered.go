@@ -65,7 +65,10 @@ func (c *Copy) listSkipped(e *fsm.Entry, reason string) {
 	}
 	record := c.host.deferralRecord(c.ref.Bot, deferral.Parse(e.Raw).Token)
 	isTokenValid := c.host.o.Backend.Wall().UnixMilli()-e.At < fsm.InteractionLife
-	if !record.Withdrawn && (!record.MayBeDeferred() || !isTokenValid) {
+	// An expired interaction may have a deferral on its way. Discord will refuse that one, so no withdrawal follows.
+	isDeferredTooLate := reason != skippedByReplay && record.Outcome == deferral.Unsent
+	willBeWithdrawn := record.MayBeDeferred() && isTokenValid && !isDeferredTooLate
+	if !record.Withdrawn && !willBeWithdrawn {
 		c.runs.listNotRun(shard.StoryEvent(e, c.runs.generation), reason)
 	}
 }
