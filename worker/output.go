@@ -60,7 +60,7 @@ type output struct {
 	everyLine    func(Line)          // is Place.Output
 	closed       chan struct{}       // closed when both pipes were read to their ends
 	lastLocation string              // file:line of the error that is being printed; the reader of stderr owns it
-	isCodeNext   bool                // the last line was that location; likewise
+	isCodeNext   bool                // the last line was such a location; the reader of stderr owns it
 	tail         tail
 
 	mu      sync.Mutex // guards what follows
