@@ -285,6 +285,10 @@ func (cs *consumers) Consumer(name string) (Consumer, bool) {
 	return out, true
 }
 
+// PeekConsumer is Consumer without the cost of copying. It returns nil if there is none. The result is part of the
+// state: don't change it, and don't keep it beyond the view.
+func (cs *consumers) PeekConsumer(name string) *Consumer { return cs.byName[name] }
+
 // ConsumerNames returns the names of the bot's consumers, sorted.
 func (cs *consumers) ConsumerNames() []string { return sortedNames(cs.byName) }
 

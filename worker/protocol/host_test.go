@@ -68,9 +68,11 @@ func (r *rig) apply(cmd fsm.Command) fsm.Result {
 	return r.m.Apply(r.index, fsm.EncodeBatch([][]byte{fsm.Encode(1, cmd)})).([]fsm.Result)[0]
 }
 
-func (r *rig) worker() (c *fsm.Consumer) {
-	r.m.View(func(_ uint64, s *fsm.State) { c = consumerOf(s, r.supervisor.ref) })
-	return c
+// worker returns a copy of the worker's consumer, which later commands don't change.
+func (r *rig) worker() *fsm.Consumer {
+	var c fsm.Consumer
+	r.m.View(func(_ uint64, s *fsm.State) { c, _ = s.Bot(r.supervisor.ref.Bot).Consumer(r.supervisor.ref.Consumer) })
+	return &c
 }
 
 // run takes the steps that are due within d.

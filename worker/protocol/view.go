@@ -66,11 +66,13 @@ func (v *view) overtakesDrainingCopy(pos uint64) bool {
 	})
 }
 
-// consumerOf returns the consumer that ref names, or an empty one if the state has none.
+// consumerOf returns the consumer that ref names, or an empty one if the state has none. It is only for reading, and
+// valid during this step.
 func consumerOf(state *fsm.State, ref fsm.ConsumerRef) *fsm.Consumer {
-	var c fsm.Consumer
 	if b := state.Bot(ref.Bot); b != nil {
-		c, _ = b.Consumer(ref.Consumer)
+		if c := b.PeekConsumer(ref.Consumer); c != nil {
+			return c
+		}
 	}
-	return &c
+	return &fsm.Consumer{}
 }
