@@ -274,7 +274,7 @@ func workerGuards() []guard {
 	}
 }
 
-// conversationGuards are those of hand-over, lingering and deferring, which the model notices.
+// conversationGuards are those of hand-over, lingering and deferring. The model notices those that name no test.
 func conversationGuards() []guard {
 	guards := []guard{
 		{
@@ -288,6 +288,7 @@ func conversationGuards() []guard {
 			file: "worker/protocol/handover.go",
 			cut:  "return !c.status.hasServed\n",
 			with: "return false\n",
+			test: "TestStartWaitsForTheEndOfOneThatWasCalledOff",
 		},
 		{
 			name: "conversations/click", protects: "A click runs in the copy that wrote its message.",
@@ -324,6 +325,7 @@ func conversationGuards() []guard {
 			file: "worker/protocol/linger.go",
 			cut:  `count(reported.waitsForUsers, "open conversation")`,
 			with: `count(0, "open conversation")`,
+			test: "TestCopyStaysWhileItAwaitsAUser",
 		},
 		{
 			name: "conversations/guess", protects: "A deferral is private in doubt.",
@@ -345,7 +347,9 @@ func conversationGuards() []guard {
 		},
 	}
 	for i := range guards {
-		guards[i].pkg, guards[i].test = "test/model", "TestConversations"
+		if guards[i].test == "" {
+			guards[i].pkg, guards[i].test = "test/model", "TestConversations"
+		}
 	}
 	return guards
 }

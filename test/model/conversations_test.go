@@ -15,18 +15,31 @@ func TestConversations(t *testing.T) {
 		replay(t, o)
 		return
 	}
-	n := 200
-	if testing.Short() || raceEnabled {
-		n = 40
+	v, stats := search(*first, cmp.Or(*seeds, conversationHistories()), o)
+	if v != nil {
+		o.Seed = v.Seed
+		replay(t, o)
+		return
 	}
-	// Any change of the rules gives other histories, so it goes on until it has seen every death.
+	t.Logf("%+v", stats)
+}
+
+// TestDeathsInEachStage makes further histories of TestConversations, until a process and a node have died in each
+// stage. It has no fixed number of them, because any change of the rules gives other histories.
+func TestDeathsInEachStage(t *testing.T) {
 	const batch, enough = 20, 500
+	o := Options{Seed: *only, Tune: tuneConversations}
+	if o.Seed != 0 {
+		replay(t, o)
+		return
+	}
+	start := *first + uint64(cmp.Or(*seeds, conversationHistories()))
 	var total Stats
-	for total.Histories < cmp.Or(*seeds, n) || spared(&total) != nil {
-		if total.Histories >= enough && spared(&total) != nil {
+	for spared(&total) != nil {
+		if total.Histories >= enough {
 			t.Fatalf("no process or no node has died in the stages %v: %+v", spared(&total), total)
 		}
-		v, stats := search(*first+uint64(total.Histories), batch, o)
+		v, stats := search(start+uint64(total.Histories), batch, o)
 		if v != nil {
 			o.Seed = v.Seed
 			replay(t, o)
@@ -36,6 +49,14 @@ func TestConversations(t *testing.T) {
 		total.Histories += batch
 	}
 	t.Logf("%+v", total)
+}
+
+// conversationHistories is how many histories TestConversations makes by default.
+func conversationHistories() int {
+	if testing.Short() || raceEnabled {
+		return 40
+	}
+	return 200
 }
 
 // TestStops adds stops and resumes to the histories of TestConversations.

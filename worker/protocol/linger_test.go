@@ -17,9 +17,9 @@ func (r *rig) runReading(c *WorkerCopy, d Time) {
 }
 
 // linger replaces a copy that has an open conversation.
-func (r *rig) linger(t *testing.T) {
+func (r *rig) linger(t *testing.T) (old *WorkerCopy) {
 	t.Helper()
-	old := r.serve()
+	old = r.serve()
 	r.apply(&fsm.RestartConsumer{ConsumerRef: old.Ref, Version: 1})
 	r.run(0)
 	next := r.serve()
@@ -28,6 +28,18 @@ func (r *rig) linger(t *testing.T) {
 	r.runReading(old, time.Minute)
 	if !old.lingering.staysForConversations() {
 		t.Fatal("the old copy doesn't linger")
+	}
+	return old
+}
+
+func TestCopyStaysWhileItAwaitsAUser(t *testing.T) {
+	r := newRig()
+	old := r.linger(t)
+	stopsMeanwhile := len(r.stops)
+	old.Handle(nil, link.Message{Op: link.OpOpen})
+	r.runReading(old, conversationGap+time.Second)
+	if stopsMeanwhile != 0 || len(r.stops) != 1 {
+		t.Errorf("%d copies were stopped during the conversation, and %d after it", stopsMeanwhile, len(r.stops))
 	}
 }
 
