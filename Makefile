@@ -40,9 +40,10 @@ test test-overlapping test-short test-long test-race test-race-all: gotestsum
 gotestsum:
 	@go -C tools build -o ../bin/tools/ gotest.tools/gotestsum
 
-# The slowest packages start first, so that none of them runs alone at the end.
+# The slowest packages start first, so that none of them runs alone at the end. The layout's tests come long after
+# disgobot, which they would otherwise compile a second time.
 PACKAGES = ./test/scenario ./test/integration ./test/manual ./test/chaos ./test/model ./test/scenario/author \
-	./worker/... ./node ./shard/... ./proxy ./cli/... ./fsm . ./botnodesql ./disgobot ./internal/testkit/layout \
+	./disgobot ./botnodesql ./worker/... ./node ./shard/... ./proxy ./cli/... ./fsm . ./internal/testkit/layout \
 	./test/... ./...
 
 # Packages run side by side, each on one thread: handing goroutines from thread to thread would take a quarter of the

@@ -254,6 +254,7 @@ func (l *Lab) start(id string, m *machine, bootstrap bool) (*node.Node, error) {
 	}
 	if l.o.Dir != "" {
 		o.DataDir = filepath.Join(l.o.Dir, id)
+		o.SegmentBytes = 2 << 20 // the usual 64 MiB would be allocated, and read again at each start
 	}
 	if l.o.Tune != nil {
 		l.o.Tune(id, &o)

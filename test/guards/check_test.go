@@ -100,40 +100,39 @@ func (c *checker) declared(path string) (*ast.File, error) {
 	return f, nil
 }
 
-// types checks a file's package with another text in the file's place. What is
-// wrong with other files, such as imports that only bodies use, isn't asked.
-func (c *checker) types(file, text string) error {
-	p, err := c.pkg(filepath.Dir(file))
+// types checks the package in a folder with other texts in place of some of its files, which are named from the root.
+// What is wrong with the other files, such as imports that only bodies use, isn't asked.
+func (c *checker) types(dir string, texts map[string]string) error {
+	const prefix = "without the guard: "
+	p, err := c.pkg(dir)
 	if err != nil {
 		return err
 	}
-	name := "without the guard: " + file
-	changed, err := parser.ParseFile(c.fset, name, text, parser.SkipObjectResolution)
-	if err != nil {
-		return err
-	}
-	aside, err := parser.ParseFile(c.fset, "", fmt.Sprintf(switchText, changed.Name.Name), parser.SkipObjectResolution)
-	if err != nil {
-		return err
-	}
-	files := []*ast.File{changed, aside}
-	for _, other := range p.GoFiles {
-		if other == filepath.Base(file) {
-			continue
+	var files []*ast.File
+	for _, name := range p.GoFiles {
+		file := filepath.Join(dir, name)
+		var f *ast.File
+		if text, isChanged := texts[file]; isChanged {
+			f, err = parser.ParseFile(c.fset, prefix+file, text, parser.SkipObjectResolution)
+		} else {
+			f, err = c.declared(filepath.Join(p.Dir, name))
 		}
-		f, err := c.declared(filepath.Join(p.Dir, other))
 		if err != nil {
 			return err
 		}
 		files = append(files, f)
 	}
+	aside, err := parser.ParseFile(c.fset, "", fmt.Sprintf(switchText, files[0].Name.Name), parser.SkipObjectResolution)
+	if err != nil {
+		return err
+	}
 	var wrong []error
 	conf := types.Config{Importer: c.imports, Error: func(err error) {
-		if e, ok := errors.AsType[types.Error](err); ok && c.fset.Position(e.Pos).Filename == name {
+		if e, ok := errors.AsType[types.Error](err); ok && strings.HasPrefix(c.fset.Position(e.Pos).Filename, prefix) {
 			wrong = append(wrong, err)
 		}
 	}}
-	_, _ = conf.Check(p.ImportPath, c.fset, files, nil) // its errors have been looked at
+	_, _ = conf.Check(p.ImportPath, c.fset, append(files, aside), nil) // its errors have been looked at
 	return errors.Join(wrong...)
 }
 

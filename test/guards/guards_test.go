@@ -118,12 +118,17 @@ func TestTable(t *testing.T) {
 		t.Fatal(err)
 	}
 	check := newChecker(t, guards)
-	for file, text := range files {
-		if err := check.types(file, text); err != nil {
-			t.Errorf("%s without one of its guards: %v", file, err)
+	dirs := map[string]bool{}
+	for file := range files {
+		dirs[filepath.Dir(file)] = true
+	}
+	for dir := range dirs {
+		if err := check.types(dir, files); err != nil {
+			t.Errorf("%s without one of its guards: %v", dir, err)
 		}
 	}
-	if err := check.types(guards[0].file, files[guards[0].file]+"\nvar broken int = \"\"\n"); err == nil {
+	files[guards[0].file] += "\nvar broken int = \"\"\n"
+	if err := check.types(filepath.Dir(guards[0].file), files); err == nil {
 		t.Error("a file that doesn't compile passes")
 	}
 	names := map[string]bool{}
