@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/sshlab"
 	"github.com/botnode/botnode/internal/testkit/testproc"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -49,7 +50,7 @@ type hosted struct {
 // anotherSite returns the site of a second bot, with the same laptop and servers.
 func (s *site) anotherSite() *site {
 	other := &site{Lab: s.Lab, t: s.t, dir: s.t.TempDir()}
-	other.startDiscord(7401, newToken())
+	other.startDiscord(7401, sim.Options{Token: newToken()})
 	return other
 }
 
@@ -120,7 +121,10 @@ func TestTwoBotsShareThreeMachines(t *testing.T) {
 func TestAMachineOfAnOlderReleaseTakesASecondBot(t *testing.T) {
 	longForm(t)
 	released := testproc.Older(t, "../..", oneBotRelease)
-	oldSite := newSiteWith(t, sshlab.Options{Servers: 1, Systemd: true}, newToken()).withPythonBot()
+	oldSite := newSiteWith(t, sshlab.Options{Servers: 1, Systemd: true}, newToken())
+	// Up to 0.4, discord.py crashes in a guild with a sticker.
+	oldSite.startDiscord(7402, sim.Options{Token: newToken(), Bare: true})
+	oldSite.withPythonBot()
 	newSite := oldSite.anotherSite().withPM2Bot()
 	const often = "--node-env BOTNODE_BACKUP_EVERY=5s " // so that there are backups to keep from the other bot
 	oldSite.run(0, released+strings.TrimPrefix(oldSite.firstSetup(often+"root@a"+python), "botnode"))

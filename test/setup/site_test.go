@@ -64,7 +64,7 @@ func newSiteWith(t *testing.T, o sshlab.Options, token string) *site {
 	binary, err := build()
 	must(t, err)
 	must(t, os.Link(binary, filepath.Join(s.Home, "bin", "botnode")))
-	s.startDiscord(7400, token)
+	s.startDiscord(7400, sim.Options{Token: token})
 	t.Cleanup(func() {
 		for _, m := range s.Servers {
 			if journal := m.Journal(); t.Failed() {
@@ -75,11 +75,13 @@ func newSiteWith(t *testing.T, o sshlab.Options, token string) *site {
 	return s
 }
 
-// startDiscord gives the site a simulated Discord, which accepts only that token.
-func (s *site) startDiscord(port uint16, token string) {
+// startDiscord gives the site a simulated Discord, which accepts only the token in its options.
+func (s *site) startDiscord(port uint16, o sim.Options) {
 	ln, err := s.Laptop.Listen("tcp", netip.AddrPortFrom(s.Laptop.Addr, port).String())
 	must(s.t, err)
-	s.discord = sim.New(sim.Options{Listener: ln, Latency: -1, Token: token})
+	o.Listener = ln
+	o.Latency = -1
+	s.discord = sim.New(o)
 	must(s.t, s.discord.Start())
 	s.t.Cleanup(s.discord.Close)
 }
