@@ -15,11 +15,14 @@ import (
 // suspended, and its copies replaced meanwhile.
 const freshFor = time.Second
 
+// recheckAfter is how often a node checks its contact while it applies what it has missed.
+const recheckAfter = freshFor / 2
+
 // beats decides when a supervisor gets its next beat, and what that says.
 type beats struct {
 	nextAt Time
 	// checkedAt is when the node's contact was last found to be good. freshUntil is checkedAt + freshFor once the node
-	// has also applied all that was committed by checkedAt, and 0 while the node isn't fresh.
+	// has also applied all that was committed before it regained contact, and 0 while the node isn't fresh.
 	checkedAt  Time
 	freshUntil Time
 	// sync is the wait for the commands that the node has missed while it wasn't fresh; nil if there is none.
@@ -38,6 +41,9 @@ func (b *beats) schedule(fresh bool, now Time) {
 	}
 }
 
+// hasKeptContact reports whether the node is in contact, and its last check still counts.
+func (b *beats) hasKeptContact(at Moment) bool { return at.Contact && at.Now < b.checkedAt+freshFor }
+
 // isFresh reports whether the supervisor's copies may act: the node is in contact with its cluster, and knows whether
 // they have been replaced.
 func (s *Supervisor) isFresh(at Moment) bool {
@@ -49,10 +55,11 @@ func (s *Supervisor) sendBeat(state *fsm.State) {
 	h := s.host
 	b := &s.beats
 	if b.sync.pending() {
+		s.recheckContact(state)
 		return
 	}
 	if b.sync != nil {
-		caughtUp := b.sync.succeeded()
+		caughtUp := b.sync.succeeded() && b.hasKeptContact(h.at)
 		if caughtUp {
 			s.killReplacedCopies(state)
 		}
@@ -73,7 +80,26 @@ func (s *Supervisor) sendBeat(state *fsm.State) {
 	}
 	b.freshUntil = 0
 	b.sync = &Call{}
-	h.emit(Sync{b.sync, freshFor / 2})
+	h.emit(Sync{Call: b.sync, Within: syncWithin})
+	h.due(b.checkedAt + recheckAfter)
+}
+
+// recheckContact lets the node go on applying what it has missed for as long as it keeps its contact. With a slow disk
+// that takes longer than one check counts, and a new attempt would begin just as far behind.
+func (s *Supervisor) recheckContact(state *fsm.State) {
+	h := s.host
+	b := &s.beats
+	if !h.due(b.checkedAt + recheckAfter) {
+		return
+	}
+	if !b.hasKeptContact(h.at) {
+		h.cancel(b.sync)
+		s.finishBeat(state, false)
+		return
+	}
+	b.checkedAt = h.at.Now
+	h.due(b.checkedAt + recheckAfter)
+	s.send(link.Message{Op: link.OpBeat, LeadsAlone: h.at.LeadsAlone})
 }
 
 // finishBeat sends a beat. It then ends the link of a remote supervisor whose key no longer allows it to run a worker.

@@ -31,6 +31,12 @@ type rig struct {
 	slowStarts int
 	responses  int
 	isCutOff   bool
+	// syncTakes is how long the host needs to apply what it has missed. endSync ends that wait, at syncEndsAt.
+	syncTakes  Time
+	syncEndsAt Time
+	endSync    func()
+	// isPaused means that the supervisor's last beat wasn't fresh.
+	isPaused bool
 	// voiceRequests are those that the host itself has sent: true for one to join, false for one to leave.
 	voiceRequests []bool
 	// addonConfirms means that the add-on of a program that logs in can confirm the beginnings of events.
@@ -80,6 +86,10 @@ func (r *rig) run(d Time) {
 	end := r.now + d
 	for next := r.now; next <= end; {
 		r.now = next
+		if r.endSync != nil && r.now >= r.syncEndsAt {
+			r.endSync()
+			r.endSync = nil
+		}
 		at := Moment{Now: r.now, Wall: r.wall(), Contact: !r.isCutOff}
 		r.m.View(func(_ uint64, s *fsm.State) { next = r.Step(at, s) })
 		for _, a := range r.Actions() {
@@ -104,7 +114,12 @@ func (r *rig) carryOut(action Action) {
 		if r.onSync != nil {
 			r.onSync()
 		}
-		a.End(fsm.Result{}, true)
+		r.syncEndsAt = r.now + min(r.syncTakes, a.Within)
+		r.endSync = func() { a.End(fsm.Result{}, r.syncTakes <= a.Within) }
+		if r.syncTakes == 0 {
+			r.endSync()
+			r.endSync = nil
+		}
 	case UpdateVoice:
 		r.voiceRequests = append(r.voiceRequests, namesChannel(a.D))
 		a.End(fsm.Result{}, true)
@@ -123,6 +138,9 @@ func (r *rig) carryOut(action Action) {
 	case Send:
 		if a.Message.Op == link.OpStop {
 			r.stops = append(r.stops, r.now)
+		}
+		if a.Message.Op == link.OpBeat {
+			r.isPaused = !a.Message.Fresh
 		}
 	}
 }
