@@ -119,6 +119,7 @@ func (r *run) sicken(ctx context.Context, f fault) {
 	x.healed = r.countMoves()
 	sleep(ctx.Done(), f.kind.sick.avoidedFor+recoveryTime)
 	x.recovered = r.countMoves()
+	sleep(ctx.Done(), answerLimit) // the next fault mustn't delay an answer that is judged as part of this one
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if slices.ContainsFunc(r.records, func(done record) bool { return done.n == f.n }) {
