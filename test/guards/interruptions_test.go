@@ -15,7 +15,7 @@ func interruptionGuards() []guard {
 			file: "worker/protocol/allowance.go",
 			cut:  "a.lastBegun))\n\t}\n\treturn false",
 			with: "a.lastBegun))\n\t}\n\treturn true",
-			pkg:  "test/model", test: "TestListenersRunOnce/workers",
+			test: "TestAllowanceFollowsABacklog",
 		},
 		{
 			name: "interruptions/lost-copy", protects: "What a lost copy was allowed to begin doesn't run again.",
