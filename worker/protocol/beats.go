@@ -15,7 +15,7 @@ import (
 // suspended, and its copies replaced meanwhile.
 const freshFor = time.Second
 
-// recheckAfter is how often a node checks its contact while it applies what it has missed.
+// recheckAfter is how often a node renews its check, and sends a beat, while it applies what it has missed.
 const recheckAfter = freshFor / 2
 
 // beats decides when a supervisor gets its next beat, and what that says.
@@ -89,12 +89,12 @@ func (s *Supervisor) sendBeat(state *fsm.State) {
 func (s *Supervisor) recheckContact(state *fsm.State) {
 	h := s.host
 	b := &s.beats
-	if !h.due(b.checkedAt + recheckAfter) {
-		return
-	}
-	if !b.hasKeptContact(h.at) {
+	if !b.hasKeptContact(h.at) { // even a short break lets the leader replace a copy
 		h.cancel(b.sync)
 		s.finishBeat(state, false)
+		return
+	}
+	if !h.due(b.checkedAt + recheckAfter) {
 		return
 	}
 	b.checkedAt = h.at.Now

@@ -33,12 +33,14 @@ func TestCopyIsResumedOnANodeWithASlowDisk(t *testing.T) {
 // The cluster may have replaced the copy during the break, and the node wouldn't know.
 func TestCatchingUpBeginsAnewAfterABreak(t *testing.T) {
 	const takes = 2 * time.Second
+	loseContact := func(r *rig, d Time) {
+		r.isCutOff = true
+		r.run(d)
+		r.isCutOff = false
+	}
 	for name, interrupt := range map[string]func(*rig){
-		"the contact is lost": func(r *rig) {
-			r.isCutOff = true
-			r.run(freshFor)
-			r.isCutOff = false
-		},
+		"the contact is lost":                      func(r *rig) { loseContact(r, freshFor) },
+		"the contact is lost between two beats":    func(r *rig) { loseContact(r, recheckAfter/2) },
 		"the node is suspended":                    func(r *rig) { r.now += freshFor },
 		"the node is suspended until it has ended": func(r *rig) { r.now += takes },
 	} {
