@@ -95,7 +95,7 @@ func (h *Host) readInteractions(state *fsm.State) {
 	var followed []*botInteractions
 	for _, name := range state.BotNames() {
 		b := state.Bot(name)
-		_, hasWorker := b.Consumer(fsm.WorkerConsumer)
+		hasWorker := b.PeekConsumer(fsm.WorkerConsumer) != nil
 		defersForClients := b.AnyClientKey(fsm.RightDefer)
 		if !hasWorker && !defersForClients {
 			continue
