@@ -101,7 +101,8 @@ func (c *checker) declared(path string) (*ast.File, error) {
 }
 
 // types checks the package in a folder with other texts in place of some of its files, which are named from the root.
-// What is wrong with the other files, such as imports that only bodies use, isn't asked.
+// What is wrong with the other files, such as imports that only bodies use, isn't asked. Nor is a file checked that
+// this system doesn't compile.
 func (c *checker) types(dir string, texts map[string]string) error {
 	const prefix = "without the guard: "
 	p, err := c.pkg(dir)

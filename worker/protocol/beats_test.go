@@ -51,7 +51,8 @@ func TestCatchingUpBeginsAnewAfterABreak(t *testing.T) {
 				t.Fatalf("%s: the copy is resumed %v too early", name, end-r.now)
 			}
 		}
-		if r.run(time.Second); r.isPaused {
+		r.run(time.Second)
+		if r.isPaused {
 			t.Errorf("%s: the copy stays paused", name)
 		}
 	}

@@ -116,10 +116,6 @@ func (r *rig) carryOut(action Action) {
 		}
 		r.syncEndsAt = r.now + min(r.syncTakes, a.Within)
 		r.endSync = func() { a.End(fsm.Result{}, r.syncTakes <= a.Within) }
-		if r.syncTakes == 0 {
-			r.endSync()
-			r.endSync = nil
-		}
 	case UpdateVoice:
 		r.voiceRequests = append(r.voiceRequests, namesChannel(a.D))
 		a.End(fsm.Result{}, true)
