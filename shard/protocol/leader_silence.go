@@ -53,6 +53,31 @@ func (l *Leader) mayBeStarved(ref fsm.NodeRef, now Time) bool {
 	return hasStalledLately && now <= l.unheardAfter(ref)+starvedWait
 }
 
+// ownLineWait is how long a leader whose own line may be slow leaves their shards to silent nodes, as a multiple of
+// Timing.Fresh. Such a leader gives the leadership away within that time.
+const ownLineWait = 3
+
+// mayBeSilentByOwnLine reports whether a node has just fallen silent together with most others, although their links
+// answer. This leader's line is then the likely cause. The node would be fresh under the next leader, and so be quicker
+// than any that got its shards now.
+func (l *Leader) mayBeSilentByOwnLine(now Time, s *fsm.State, ref fsm.NodeRef, live map[string]liveNode) bool {
+	hasJustFallenSilent := func(ref fsm.NodeRef) bool {
+		n, _ := s.Node(ref.ID)
+		isUp := n.Up && n.Inc == ref.Inc && !l.killed[ref] && !l.unreachable[ref]
+		return isUp && l.silent(ref, now) && now <= l.silentAfter(ref)+ownLineWait*l.Timing.Fresh
+	}
+	if l.LeadsAlone || !hasJustFallenSilent(ref) {
+		return false
+	}
+	silent := 0
+	for _, id := range s.Nodes() {
+		if n, _ := s.Node(id); hasJustFallenSilent(fsm.NodeRef{ID: id, Inc: n.Inc}) {
+			silent++
+		}
+	}
+	return silent > len(live)
+}
+
 // Unheard reports whether a process has gone unanswered for so long that it has stopped acting. It
 // goes by the time of the last Plan, which allows for pauses of this leader.
 func (l *Leader) Unheard(ref fsm.NodeRef) bool { return l.plannedAt > l.unheardAfter(ref) }

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"slices"
 	"testing"
 	"time"
 )
@@ -46,6 +47,45 @@ func TestWhenASilentOwnerLosesItsShard(t *testing.T) {
 			}
 			if got := b.now - answered - 1; got != tc.want {
 				t.Errorf("after %v, want %v", got, tc.want)
+			}
+		})
+	}
+}
+
+func TestShardStaysLongerIfMostNodesFallSilentTogether(t *testing.T) {
+	const usual, longer = 1200 * time.Millisecond, 4200 * time.Millisecond // the last steps before 1.25 and 4.25 s
+	for name, tc := range map[string]struct {
+		silent         int
+		areUnreachable bool
+		want           Time
+	}{
+		"two of five":                       {2, false, usual},
+		"four of five":                      {4, false, longer},
+		"four of five, whose links are cut": {4, true, time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newLeaderBench(t, 1, "a", "b", "c", "d", "e")
+			b.settle()
+			owner := b.shard(0).Owner
+			silent := []string{owner.ID}
+			for _, ref := range b.nodes {
+				b.l.Answered(ref, b.now, false)
+				if ref != owner && len(silent) < tc.silent {
+					silent = append(silent, ref.ID)
+				}
+				if tc.areUnreachable && slices.Contains(silent, ref.ID) {
+					b.l.Unreachable(ref)
+				}
+			}
+			answered := b.now
+			var kept Time
+			for b.shard(0).Owner == owner && b.now < answered+time.Minute {
+				kept = b.now - answered
+				b.pass(200*time.Millisecond, silent...)
+				b.settle()
+			}
+			if kept != tc.want {
+				t.Errorf("the owner has kept its shard for %v, want %v", kept, tc.want)
 			}
 		})
 	}
