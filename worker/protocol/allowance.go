@@ -13,7 +13,7 @@ import (
 // that have really begun, and yet cost few commits.
 //
 // Events that are in time are allowed as they come: by the entry that commits them if this node has read them from
-// Discord, and else by an fsm.Allow. A backlog is allowed a few events at a time.
+// Discord, and else by an fsm.Allow. A backlog is allowed a few events at a time, unless commits are very slow.
 
 const (
 	// shortestQuickUse and longestQuickUse bound allowance.quickUse.
@@ -82,16 +82,25 @@ func (d *delivery) isAllowed(v *view, pos uint64, isBacklog bool) bool {
 	record, _ := v.consumer.Copy(owner.ID)
 	if a.covers(record.Allowance, pos) {
 		a.lastBegun = max(a.lastBegun, pos)
+		if d.commitsMakeEventsLate() {
+			a.unusedSince = 0 // the allowance stays as long as events keep beginning
+		}
 		return true
 	}
 	if a.call == nil && (!isBacklog || !d.awaitsBeginning(a)) {
 		window := uint64(PageSize)
-		if isBacklog {
+		if isBacklog && !d.commitsMakeEventsLate() {
 			window = a.nextWindow(d.now())
 		}
 		owner.delivery.proposeAllowance(max(pos+window-1, a.lastBegun))
 	}
 	return false
+}
+
+// commitsMakeEventsLate reports whether a commit alone takes so long that an event becomes part of a backlog. No event
+// begins while an allowance is lowered and raised again. With small allowances, that backlog would keep growing.
+func (d *delivery) commitsMakeEventsLate() bool {
+	return d.host.commitTimer.estimate(d.now()) >= lateAfter
 }
 
 // awaitsBeginning reports whether the last event that was sent under an allowance still waits inside the program. A

@@ -103,6 +103,46 @@ func TestAllowanceIsLoweredWhileAReplayIsPaced(t *testing.T) {
 	}
 }
 
+func TestSlowCommitsBuildNoBacklog(t *testing.T) {
+	const events, apart = 400, 100 * time.Millisecond
+	p := newOutage(runsOnce).login(link.Message{}, 50*time.Millisecond)
+	p.tick = 10 * time.Millisecond
+	p.pass(time.Second)
+	p.commitTakes = time.Second
+	start := p.now
+	for range events {
+		p.commit(discord.EventMessageCreate, p.now-p.commitTakes) // the node applies each event late too
+		p.pass(apart)
+	}
+	p.pass(time.Minute)
+	var longest time.Duration
+	for i, at := range p.began {
+		longest = max(longest, at-start-time.Duration(i)*apart)
+	}
+	if len(p.began) != events || longest > 4*p.commitTakes {
+		t.Errorf("%d events have begun, after %v at most", len(p.began), longest)
+	}
+}
+
+func TestAllowanceShrinksWhenCommitsAreQuickAgain(t *testing.T) {
+	r := newOutage(runsOnce)
+	for range 100 {
+		r.say()
+		r.run(500 * time.Millisecond)
+	}
+	p := r.login(link.Message{}, 300*time.Millisecond)
+	p.commitTakes = time.Second
+	p.pass(5 * time.Second)
+	if p.allowed() != 100 {
+		t.Errorf("while commits are slow, %d events are allowed", p.allowed())
+	}
+	p.commitTakes = 0
+	p.pass(5 * time.Second)
+	if len(p.began) == 100 || p.allowed() > len(p.began)+2 {
+		t.Errorf("%d events are allowed, and %d have begun", p.allowed(), len(p.began))
+	}
+}
+
 func TestEventsWaitAtTheNodeWhileTheProgramReadsNothing(t *testing.T) {
 	p := newOutage(runsOnce).login(link.Message{}, 0)
 	p.say()

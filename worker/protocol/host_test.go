@@ -14,7 +14,7 @@ import (
 	"github.com/botnode/botnode/worker/link"
 )
 
-// rig is a host with one supervisor, whose calls all succeed at once.
+// rig is a host with one supervisor, whose calls all succeed at once unless a field says otherwise.
 type rig struct {
 	*Host
 	m          *fsm.Machine
@@ -35,12 +35,20 @@ type rig struct {
 	syncTakes  Time
 	syncEndsAt Time
 	endSync    func()
+	// commitTakes is how long a proposal needs. uncommitted are those that are on their way, the oldest first.
+	commitTakes Time
+	uncommitted []timedProposal
 	// isPaused means that the supervisor's last beat wasn't fresh.
 	isPaused bool
 	// voiceRequests are those that the host itself has sent: true for one to join, false for one to leave.
 	voiceRequests []bool
 	// addonConfirms means that the add-on of a program that logs in can confirm the beginnings of events.
 	addonConfirms bool
+}
+
+type timedProposal struct {
+	Propose
+	commitsAt Time
 }
 
 // newRig returns when the first copy has been started.
@@ -90,6 +98,11 @@ func (r *rig) run(d Time) {
 			r.endSync()
 			r.endSync = nil
 		}
+		for len(r.uncommitted) > 0 && r.now >= r.uncommitted[0].commitsAt {
+			p := r.uncommitted[0]
+			r.uncommitted = r.uncommitted[1:]
+			p.End(r.apply(p.Cmd), true)
+		}
 		at := Moment{Now: r.now, Wall: r.wall(), Contact: !r.isCutOff}
 		r.m.View(func(_ uint64, s *fsm.State) { next = r.Step(at, s) })
 		for _, a := range r.Actions() {
@@ -105,6 +118,10 @@ func (r *rig) carryOut(action Action) {
 	case Propose:
 		if u, ok := a.Cmd.(*fsm.UpdateCopy); ok && u.State == fsm.CopyStopping {
 			r.stopping = *u
+		}
+		if r.commitTakes > 0 {
+			r.uncommitted = append(r.uncommitted, timedProposal{a, r.now + r.commitTakes})
+			return
 		}
 		a.End(r.apply(a.Cmd), true)
 	case FetchUser:
