@@ -88,7 +88,7 @@ func (l *Leader) planShards(now Time, s *fsm.State, b *fsm.Bot, live map[string]
 	want := l.desiredNodes(b, where, placed, live)
 	for i, sh := range shards {
 		if orphan[i] {
-			if want[i] != "" && !l.mayBeSilentByOwnLine(now, s, sh.Owner, live) {
+			if want[i] != "" && !l.mayBeSilentByOwnLine(now, s, sh.Owner) {
 				delete(l.moves, shardID{b.Name, sh.Key})
 				l.grant(now, s, b, sh, live[want[i]].ref)
 			}

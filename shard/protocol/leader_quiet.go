@@ -45,6 +45,12 @@ func (l *Leader) Refuses(now Time, ref fsm.NodeRef, stuck bool) bool {
 	return now-quiet.roundSince > patience
 }
 
+// wasRefusedBefore reports whether a node has kept its work through a whole time of refusals, and still isn't fresh.
+func (l *Leader) wasRefusedBefore(ref fsm.NodeRef) bool {
+	quiet := l.quiet[ref]
+	return quiet.roundSince != quiet.since
+}
+
 // HasWork reports whether a process owns a shard of any bot, or runs a worker.
 func HasWork(s *fsm.State, ref fsm.NodeRef) bool {
 	runsThere := func(cp *fsm.Copy) bool { return cp.Node == ref && cp.State > fsm.CopyOffered }

@@ -37,7 +37,12 @@ func (l *Leader) silentAfter(ref fsm.NodeRef) Time {
 // A node's locks and the copies of its workers are never taken away before this time, even if the node is unreachable:
 // the node needs time to stop them once it isn't fresh.
 func (l *Leader) unheardAfter(ref fsm.NodeRef) Time {
-	return max(l.answeredAt[ref], l.Established, l.resumedAt) + l.Timing.Unheard()
+	return l.lastAnswer(ref) + l.Timing.Unheard()
+}
+
+// lastAnswer returns the time from which a node's silence counts.
+func (l *Leader) lastAnswer(ref fsm.NodeRef) Time {
+	return max(l.answeredAt[ref], l.Established, l.resumedAt)
 }
 
 // A leader that has stalled within stallMemory waits starvedWait longer for a node that runs a worker.
@@ -57,25 +62,28 @@ func (l *Leader) mayBeStarved(ref fsm.NodeRef, now Time) bool {
 // Timing.Fresh. Such a leader gives the leadership away within that time.
 const ownLineWait = 3
 
-// mayBeSilentByOwnLine reports whether a node has just fallen silent together with most others, although their links
-// answer. This leader's line is then the likely cause. The node would be fresh under the next leader, and so be quicker
-// than any that got its shards now.
-func (l *Leader) mayBeSilentByOwnLine(now Time, s *fsm.State, ref fsm.NodeRef, live map[string]liveNode) bool {
-	hasJustFallenSilent := func(ref fsm.NodeRef) bool {
-		n, _ := s.Node(ref.ID)
-		isUp := n.Up && n.Inc == ref.Inc && !l.killed[ref] && !l.unreachable[ref]
-		return isUp && l.silent(ref, now) && now <= l.silentAfter(ref)+ownLineWait*l.Timing.Fresh
-	}
-	if l.LeadsAlone || !hasJustFallenSilent(ref) {
-		return false
-	}
-	silent := 0
+// mayBeSilentByOwnLine reports whether a node has just fallen silent while most others are overdue too, although their
+// links answer. This leader's line is then the likely cause. The node would be fresh under the next leader, and so be
+// quicker than any that got its shards now.
+func (l *Leader) mayBeSilentByOwnLine(now Time, s *fsm.State, owner fsm.NodeRef) bool {
+	overdue := 0
+	inTime := 0
+	isOwnerOverdue := false
 	for _, id := range s.Nodes() {
-		if n, _ := s.Node(id); hasJustFallenSilent(fsm.NodeRef{ID: id, Inc: n.Inc}) {
-			silent++
+		n, _ := s.Node(id)
+		ref := fsm.NodeRef{ID: id, Inc: n.Inc}
+		unansweredFor := now - l.lastAnswer(ref)
+		hasWaitedEnough := unansweredFor > l.Timing.Unheard()+ownLineWait*l.Timing.Fresh
+		switch {
+		case !n.Up || l.killed[ref] || l.unreachable[ref] || hasWaitedEnough || l.wasRefusedBefore(ref):
+		case unansweredFor > l.Timing.Fresh/2: // it asks five times per Timing.Fresh
+			overdue++
+			isOwnerOverdue = isOwnerOverdue || ref == owner
+		default:
+			inTime++
 		}
 	}
-	return silent > len(live)
+	return isOwnerOverdue && overdue > inTime && !l.LeadsAlone
 }
 
 // Unheard reports whether a process has gone unanswered for so long that it has stopped acting. It

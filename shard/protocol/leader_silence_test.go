@@ -4,6 +4,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/botnode/botnode/fsm"
 )
 
 // TestWhenASilentOwnerLosesItsShard: never while it may be fresh, and at the moment that NextSilence names.
@@ -78,6 +80,8 @@ func TestShardStaysLongerIfMostNodesFallSilentTogether(t *testing.T) {
 				}
 			}
 			answered := b.now
+			b.pass(400*time.Millisecond, owner.ID) // the owner is the first to fall silent
+			b.settle()
 			var kept Time
 			for b.shard(0).Owner == owner && b.now < answered+time.Minute {
 				kept = b.now - answered
@@ -88,6 +92,25 @@ func TestShardStaysLongerIfMostNodesFallSilentTogether(t *testing.T) {
 				t.Errorf("the owner has kept its shard for %v, want %v", kept, tc.want)
 			}
 		})
+	}
+}
+
+// The leader hears most nodes, but its answers are of no use to them, and no other leader takes over.
+func TestNodesThatStayStuckTogetherLoseTheirShards(t *testing.T) {
+	b := newLeaderBench(t, 1, "a", "b", "c")
+	b.settle()
+	owner := b.shard(0).Owner
+	b.l.Self = b.nodes[slices.IndexFunc(b.nodes, func(ref fsm.NodeRef) bool { return ref != owner })]
+	for end := b.now + 15*time.Second; b.now < end && b.shard(0).Owner == owner; b.now += 200 * time.Millisecond {
+		for _, ref := range b.nodes {
+			if !b.l.Refuses(b.now, ref, true) {
+				b.l.Answered(ref, b.now, false)
+			}
+		}
+		b.settle()
+	}
+	if b.shard(0).Owner == owner {
+		t.Error("the owner has kept its shard")
 	}
 }
 
