@@ -82,15 +82,18 @@ func (d *delivery) isAllowed(v *view, pos uint64, isBacklog bool) bool {
 	record, _ := v.consumer.Copy(owner.ID)
 	if a.covers(record.Allowance, pos) {
 		a.lastBegun = max(a.lastBegun, pos)
-		if d.commitsMakeEventsLate() {
+		if owner.delivery.commitsMakeEventsLate() {
 			a.unusedSince = 0 // the allowance stays as long as events keep beginning
 		}
 		return true
 	}
 	if a.call == nil && (!isBacklog || !d.awaitsBeginning(a)) {
 		window := uint64(PageSize)
-		if isBacklog && !d.commitsMakeEventsLate() {
+		if isBacklog {
 			window = a.nextWindow(d.now())
+		}
+		if owner.delivery.commitsMakeEventsLate() {
+			window = max(window, PageSize)
 		}
 		owner.delivery.proposeAllowance(max(pos+window-1, a.lastBegun))
 	}
@@ -99,8 +102,11 @@ func (d *delivery) isAllowed(v *view, pos uint64, isBacklog bool) bool {
 
 // commitsMakeEventsLate reports whether a commit alone takes so long that an event becomes part of a backlog. No event
 // begins while an allowance is lowered and raised again. With small allowances, that backlog would keep growing.
+//
+// It reports false while the copy is paused: its node may be about to lose it, and with it all allowed events.
 func (d *delivery) commitsMakeEventsLate() bool {
-	return d.host.commitTimer.estimate(d.now()) >= lateAfter
+	areStillSlow := d.host.commitTimer.estimate(d.now()) >= lateAfter
+	return d.allowance.commitTook >= lateAfter && areStillSlow && d.copy.supervisor.isFresh(d.host.at)
 }
 
 // awaitsBeginning reports whether the last event that was sent under an allowance still waits inside the program. A

@@ -124,7 +124,8 @@ func TestSlowCommitsBuildNoBacklog(t *testing.T) {
 	}
 }
 
-func TestAllowanceShrinksWhenCommitsAreQuickAgain(t *testing.T) {
+// loginToSlowBacklog returns a program that has 100 slow events to replay, and whose node's commits take a second.
+func loginToSlowBacklog() *program {
 	r := newOutage(runsOnce)
 	for range 100 {
 		r.say()
@@ -132,6 +133,37 @@ func TestAllowanceShrinksWhenCommitsAreQuickAgain(t *testing.T) {
 	}
 	p := r.login(link.Message{}, 300*time.Millisecond)
 	p.commitTakes = time.Second
+	return p
+}
+
+func TestPausedCopyIsAllowedFewEventsThoughCommitsAreSlow(t *testing.T) {
+	p := loginToSlowBacklog()
+	p.isCutOff = true
+	for range 50 {
+		p.pass(100 * time.Millisecond)
+		if p.allowed() > 20 {
+			t.Fatalf("%d events are allowed", p.allowed())
+		}
+	}
+}
+
+func TestFloodIsAllowedMoreThanAPageThoughCommitsAreSlow(t *testing.T) {
+	const events = 5000
+	r := newOutage(runsOnce)
+	for range events {
+		r.say()
+	}
+	p := r.login(link.Message{}, 0)
+	p.commitTakes = time.Second
+	p.tick = 10 * time.Millisecond
+	p.pass(events / PageSize * p.commitTakes)
+	if len(p.began) != events {
+		t.Errorf("%d events have begun", len(p.began))
+	}
+}
+
+func TestAllowanceShrinksWhenCommitsAreQuickAgain(t *testing.T) {
+	p := loginToSlowBacklog()
 	p.pass(5 * time.Second)
 	if p.allowed() != 100 {
 		t.Errorf("while commits are slow, %d events are allowed", p.allowed())
