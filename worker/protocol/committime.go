@@ -8,7 +8,7 @@ const commitTimeLasts = 5 * time.Second
 // commitTimer measures how long a host's proposals take, one at a time. It uses the host's own time alone, so that a
 // difference between two nodes' clocks doesn't pass for a slow commit.
 type commitTimer struct {
-	// call is the proposal that is being timed, or nil.
+	// call is the proposal or Sync that is being timed, or nil.
 	call       *Call
 	proposedAt Time
 	// took is the duration of the last timed proposal, which has ended at endedAt.
@@ -24,6 +24,18 @@ func (t *commitTimer) start(now Time, actions []Action) {
 			t.proposedAt = now
 		}
 	}
+}
+
+// timeLeaderIfUnknown gives the timer something to measure if the host hasn't proposed lately. A Sync needs the same
+// round trips as a commit, and writes nothing.
+func (h *Host) timeLeaderIfUnknown() {
+	t := &h.commitTimer
+	if t.call != nil || (t.endedAt != 0 && h.at.Now-t.endedAt < commitTimeLasts) {
+		return
+	}
+	t.call = &Call{}
+	t.proposedAt = h.at.Now
+	h.emit(Sync{Call: t.call, Within: answerWindow})
 }
 
 // noteEnd notices the end of the timed proposal.

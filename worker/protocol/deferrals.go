@@ -336,6 +336,9 @@ func (d deferrer) deferralIsDue(in *Interaction, age, limit, least time.Duration
 		d.list.measureAt = d.now() + measureEvery
 		d.host.emit(Measure{in.Bot})
 	}
+	if limit == deferral.After && age >= lateAfter { // the worker may be late because the leader's line is slow
+		d.host.timeLeaderIfUnknown()
+	}
 	distance := d.list.distance
 	distance.RoundTrip += d.slowCommit()
 	after := max(distance.Wait(limit, in.ID, time.UnixMilli(in.readAt)), least)

@@ -75,6 +75,40 @@ func TestReturningNodeWaitsBeforeItWithdrawsADeferral(t *testing.T) {
 	}
 }
 
+// The worker's node has fallen silent, and the other node has had nothing to propose.
+func TestNodeFindsOutThatTheLeaderIsSlowBeforeItDefers(t *testing.T) {
+	const step = 100 * time.Millisecond
+	for syncTakes, want := range map[Time]Time{0: deferral.After, 600 * time.Millisecond: 1100 * time.Millisecond} {
+		r := newRigWith(link.Settings{Defer: true})
+		r.connectShard()
+		r.login(link.Message{}, 0).pass(time.Second)
+		fields := `"application_id":"7","type":2,"token":"t","data":{"name":"x"},`
+		r.commitWith(discord.EventInteractionCreate, r.now, fields)
+		other := &Host{}
+		var syncs []Sync
+		var syncEndsAt, deferredAt Time
+		for age := Time(0); age < answerWindow && deferredAt == 0; age += step {
+			if len(syncs) > 0 && age >= syncEndsAt {
+				syncs[0].End(fsm.Result{}, true)
+			}
+			at := Moment{Now: r.now + age, Wall: r.wall() + age.Milliseconds(), Contact: true}
+			r.m.View(func(_ uint64, s *fsm.State) { other.Step(at, s) })
+			for _, action := range other.Actions() {
+				switch a := action.(type) {
+				case Sync:
+					syncs = append(syncs, a)
+					syncEndsAt = age + syncTakes
+				case Propose:
+					deferredAt = age
+				}
+			}
+		}
+		if deferredAt != want || len(syncs) != 1 {
+			t.Errorf("with Syncs of %v: deferred at %v after %d Syncs, want %v", syncTakes, deferredAt, len(syncs), want)
+		}
+	}
+}
+
 // actionsOfOtherNode has the worker run an interaction of a type without an answer, and gives it a record. It returns
 // what a node that hasn't run the interaction does within some time.
 func (r *rig) actionsOfOtherNode(interactionType int, record deferral.Record, within time.Duration) (all []Action) {
