@@ -260,8 +260,15 @@ func (p *proposals) awaitApplied(applied func() bool) {
 // abandonTimeout bounds the wait for a future that raft may never answer.
 const abandonTimeout = time.Second
 
+// lastAnswersWait is the time in which wait passes on the answers that raft gave just before it stopped.
+const lastAnswersWait = 50 * time.Millisecond
+
 // abandon fails the proposals that raft left pending when it stopped.
 func (p *proposals) abandon() {
+	select {
+	case <-p.empty:
+	case <-time.After(lastAnswersWait):
+	}
 	close(p.stop)
 	p.mu.Lock()
 	left := slices.Collect(maps.Keys(p.open))
