@@ -112,8 +112,17 @@ func LimitHeap() int64 {
 	if limit := debug.SetMemoryLimit(-1); limit < math.MaxInt64 {
 		return limit
 	}
-	// Leave a tenth for memory that Go doesn't count, and for growth during a collection.
-	limit := int64(min(machineMemory(), math.MaxInt64)) / 10 * 9 //nolint:gosec // it fits now
+	limit := HeapLimitFor(int64(min(machineMemory(), math.MaxInt64))) //nolint:gosec // it fits now
 	debug.SetMemoryLimit(limit)
 	return limit
+}
+
+// leastReserve has room for the program's code, which is locked in memory and takes about 45 MiB.
+const leastReserve = 60 << 20
+
+// HeapLimitFor returns the garbage collector's limit for a process that may have so many bytes. It leaves a reserve for
+// memory that Go doesn't count, and for growth during a collection.
+func HeapLimitFor(memory int64) int64 {
+	reserve := max(memory/10, leastReserve)
+	return max(memory-reserve, memory/2)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/testcluster"
 	"github.com/botnode/botnode/internal/testkit/wait"
+	"github.com/botnode/botnode/node/backup"
 )
 
 var backlogFlag = flag.Bool("backlog", false, "TestBacklogHasABound with a million messages and the default bound")
@@ -23,7 +24,7 @@ type backlogForm struct {
 	messages int
 	rate     float64
 	bound    int // MiB, of --max-backlog
-	memory   int // MiB that a node may have, and is told of by GOMEMLIMIT
+	memory   int // MiB that a node may have, and GOMEMLIMIT is what it would set itself on such a machine
 }
 
 // TestBacklogHasABound has all handlers hang while far more messages come than the
@@ -39,7 +40,7 @@ func TestBacklogHasABound(t *testing.T) {
 		form = backlogForm{messages: 1_000_000, rate: 20_000, bound: 256, memory: 600}
 	}
 	c := newCluster(t, testcluster.BacklogOptions())
-	open := c.Stuck(form.bound, fmt.Sprintf("GOMEMLIMIT=%dMiB", form.memory*9/10))
+	open := c.Stuck(form.bound, fmt.Sprint("GOMEMLIMIT=", backup.HeapLimitFor(int64(form.memory)<<20)))
 	load := c.Sim.StartLoad(sim.Load{Kind: "message", Rate: form.rate, N: form.messages})
 	wait.Within(t, "the status says that the backlog is full", 5*time.Minute, func() error {
 		return testcluster.BacklogFull(c.Status())
