@@ -82,9 +82,7 @@ func (d *delivery) isAllowed(v *view, pos uint64, isBacklog bool) bool {
 	record, _ := v.consumer.Copy(owner.ID)
 	if a.covers(record.Allowance, pos) {
 		a.lastBegun = max(a.lastBegun, pos)
-		if owner.delivery.commitsMakeEventsLate() {
-			a.unusedSince = 0 // the allowance stays as long as events keep beginning
-		}
+		owner.delivery.keepLargeAllowance(record.Allowance.UpTo)
 		return true
 	}
 	if a.call == nil && (!isBacklog || !d.awaitsBeginning(a)) {
@@ -92,7 +90,7 @@ func (d *delivery) isAllowed(v *view, pos uint64, isBacklog bool) bool {
 		if isBacklog {
 			window = a.nextWindow(d.now())
 		}
-		if owner.delivery.commitsMakeEventsLate() {
+		if owner.delivery.needsLargeAllowance(max(a.commitTook, d.host.commitTimer.estimate(d.now()))) {
 			window = max(window, PageSize)
 		}
 		owner.delivery.proposeAllowance(max(pos+window-1, a.lastBegun))
@@ -100,13 +98,25 @@ func (d *delivery) isAllowed(v *view, pos uint64, isBacklog bool) bool {
 	return false
 }
 
-// commitsMakeEventsLate reports whether a commit alone takes so long that an event becomes part of a backlog. No event
-// begins while an allowance is lowered and raised again. With small allowances, that backlog would keep growing.
+// needsLargeAllowance reports whether commits that take so long would by themselves make events late. No event begins
+// while an allowance is lowered and raised again, so with small allowances the backlog would keep growing.
 //
 // It reports false while the copy is paused: its node may be about to lose it, and with it all allowed events.
-func (d *delivery) commitsMakeEventsLate() bool {
-	areStillSlow := d.host.commitTimer.estimate(d.now()) >= lateAfter
-	return d.allowance.commitTook >= lateAfter && areStillSlow && d.copy.supervisor.isFresh(d.host.at)
+func (d *delivery) needsLargeAllowance(commitTakes time.Duration) bool {
+	return commitTakes >= lateAfter && d.copy.supervisor.isFresh(d.host.at)
+}
+
+// keepLargeAllowance is called when an event begins. While Allows are slow, that keeps the allowance from being
+// lowered. It is proposed again now and then, which holds no event up, and shows whether they still are slow.
+func (d *delivery) keepLargeAllowance(upTo uint64) {
+	a := &d.allowance
+	if !d.needsLargeAllowance(a.commitTook) {
+		return
+	}
+	a.unusedSince = 0
+	if a.call == nil && d.now() >= a.committedAt+commitTimeLasts {
+		d.proposeAllowance(upTo)
+	}
 }
 
 // awaitsBeginning reports whether the last event that was sent under an allowance still waits inside the program. A
