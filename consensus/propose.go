@@ -236,6 +236,11 @@ func (p *proposals) drain(limit time.Duration) {
 		p.closeEmpty()
 	}
 	p.mu.Unlock()
+	p.awaitEmpty(limit)
+}
+
+// awaitEmpty waits, after drain has begun, until every proposal has its outcome or the limit has passed.
+func (p *proposals) awaitEmpty(limit time.Duration) {
 	select {
 	case <-p.empty:
 	case <-time.After(limit):
@@ -260,15 +265,12 @@ func (p *proposals) awaitApplied(applied func() bool) {
 // abandonTimeout bounds the wait for a future that raft may never answer.
 const abandonTimeout = time.Second
 
-// lastAnswersWait is the time in which wait passes on the answers that raft gave just before it stopped.
+// lastAnswersWait gives the answers that raft gave just before it stopped time to reach their futures.
 const lastAnswersWait = 50 * time.Millisecond
 
 // abandon fails the proposals that raft left pending when it stopped.
 func (p *proposals) abandon() {
-	select {
-	case <-p.empty:
-	case <-time.After(lastAnswersWait):
-	}
+	p.awaitEmpty(lastAnswersWait)
 	close(p.stop)
 	p.mu.Lock()
 	left := slices.Collect(maps.Keys(p.open))

@@ -58,7 +58,7 @@ func (l *Leader) mayBeStarved(ref fsm.NodeRef, now Time) bool {
 	return hasStalledLately && now <= l.unheardAfter(ref)+starvedWait
 }
 
-// ownLineWait is how long a leader whose own line may be slow leaves their shards to silent nodes, as a multiple of
+// ownLineWait is how much longer silent nodes keep their shards if the leader's own line may be slow, as a multiple of
 // Timing.Fresh. Such a leader gives the leadership away within that time.
 const ownLineWait = 3
 
@@ -74,12 +74,14 @@ func (l *Leader) mayBeSilentByOwnLine(now Time, s *fsm.State, owner fsm.NodeRef)
 		ref := fsm.NodeRef{ID: id, Inc: n.Inc}
 		unansweredFor := now - l.lastAnswer(ref)
 		hasWaitedEnough := unansweredFor > l.Timing.Unheard()+ownLineWait*l.Timing.Fresh
-		switch {
-		case !n.Up || l.killed[ref] || l.unreachable[ref] || hasWaitedEnough || l.wasRefusedBefore(ref):
-		case unansweredFor > l.Timing.Fresh/2: // it asks five times per Timing.Fresh
+		isGone := !n.Up || l.killed[ref] || l.unreachable[ref]
+		if isGone || hasWaitedEnough || l.wasRefusedBefore(ref) {
+			continue
+		}
+		if unansweredFor > l.Timing.Fresh/2 { // it asks five times per Timing.Fresh
 			overdue++
 			isOwnerOverdue = isOwnerOverdue || ref == owner
-		default:
+		} else {
 			inTime++
 		}
 	}

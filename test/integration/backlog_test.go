@@ -24,7 +24,7 @@ type backlogForm struct {
 	messages int
 	rate     float64
 	bound    int // MiB, of --max-backlog
-	memory   int // MiB that a node may have, and GOMEMLIMIT is what it would set itself on such a machine
+	memory   int // MiB that a node may have; its GOMEMLIMIT is the heap limit of a machine of that size
 }
 
 // TestBacklogHasABound has all handlers hang while far more messages come than the
