@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -172,6 +173,53 @@ func TestAllowanceShrinksWhenCommitsAreQuickAgain(t *testing.T) {
 	p.pass(5 * time.Second)
 	if len(p.began) == 100 || p.allowed() > len(p.began)+2 {
 		t.Errorf("%d events are allowed, and %d have begun", p.allowed(), len(p.began))
+	}
+}
+
+func TestRepeatedLargeAllowanceHoldsNoEventUpAndKeepsThoseThatHaveBegun(t *testing.T) {
+	p := loginToSlowBacklog()
+	p.pass(5 * time.Second)
+	first, allowsBefore := len(p.began), p.copy.delivery.allowance.proposed.Seq
+	for range 200 {
+		p.pass(100 * time.Millisecond)
+		if p.allowed() != 100 {
+			t.Fatalf("%d events are allowed, and %d have begun", p.allowed(), len(p.began))
+		}
+	}
+	if repeats := p.copy.delivery.allowance.proposed.Seq - allowsBefore; repeats < 2 || repeats > 4 {
+		t.Errorf("the allowance was proposed again %d times in 20 s", repeats)
+	}
+	for i := first; i < len(p.began); i++ {
+		if gap := p.began[i] - p.began[i-1]; gap >= p.commitTakes {
+			t.Errorf("event %d has begun %v after the one before it", i+1, gap)
+		}
+	}
+}
+
+func TestLossOfANodeWithALargeAllowanceRepeatsNoEventAndListsTheRest(t *testing.T) {
+	const backlog = 100
+	for lostAfter := 5 * time.Second; lostAfter <= 15*time.Second; lostAfter += 500 * time.Millisecond {
+		p := loginToSlowBacklog()
+		p.pass(lostAfter)
+		reported := p.worker().Progress
+		p.apply(&fsm.UpdateCopy{ConsumerRef: rigWorker, ID: p.copy.ID, State: fsm.CopyGone})
+		var listed []uint64
+		p.m.View(func(_ uint64, s *fsm.State) {
+			for _, loss := range s.Bot(rigWorker.Bot).Losses() {
+				listed = append(listed, loss.Events...)
+			}
+		})
+		if len(p.began) == 0 || len(p.began) == backlog {
+			t.Fatalf("lost after %v: %d events have begun", lostAfter, len(p.began))
+		}
+		for pos := uint64(1); pos <= backlog; pos++ {
+			if !p.worker().Finished(pos) {
+				t.Fatalf("lost after %v: the next copy would run event %d", lostAfter, pos)
+			}
+			if reported.Finished(pos) == slices.Contains(listed, pos) {
+				t.Fatalf("lost after %v: event %d must be either reported or listed in %v", lostAfter, pos, listed)
+			}
+		}
 	}
 }
 

@@ -94,7 +94,8 @@ func (r *rig) login(ready link.Message, work time.Duration) *program {
 
 // connect gives a copy its gateway connection.
 func (r *rig) connect(c *WorkerCopy, work time.Duration) *program {
-	from := r.apply(&fsm.BeginCopy{ConsumerRef: c.Ref, ID: c.ID, Now: r.wall()}).Version
+	begin := &fsm.BeginCopy{ConsumerRef: c.Ref, ID: c.ID, Intents: uint64(discord.IntentGuildMessages), Now: r.wall()}
+	from := r.apply(begin).Version
 	r.m.View(func(_ uint64, s *fsm.State) {
 		c.Begin(Origin{From: from, Last: s.Bot(c.Ref.Bot).LastPos, KeyPrefix: "k"})
 	})
