@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -119,6 +120,61 @@ func TestLeaderWithASlowDiskStaysIfAnotherIsSlowToo(t *testing.T) {
 		if !l.Disk().IsSlow || c.Leader().Term() != term {
 			t.Errorf("%d elections, with %+v", c.Leader().Term()-term, l.Disk())
 		}
+	})
+}
+
+func TestCommitTakesFewAppendsIfAllDisksAreSlow(t *testing.T) {
+	const appendTakes = 500 * time.Millisecond
+	// An entry waits for the previous group of entries, and then for its own. Raft may split each into three appends.
+	const longestCommit = 6*appendTakes + 50*time.Millisecond
+	for _, voters := range []int{1, 3} {
+		simtest.Sub(t, fmt.Sprint(voters), func(t *testing.T) {
+			c := withSlowDisks(t, voters, nil)
+			l := c.Leader()
+			for _, s := range l.Servers() {
+				c.delays.Store(s.ID, appendTakes)
+			}
+			c.commit("a 1")
+			ctx, cancel := context.WithTimeout(t.Context(), 200*appendTakes)
+			defer cancel()
+			var users sync.WaitGroup
+			var entries, totalWait atomic.Int64
+			pause.Every(ctx, appendTakes/3, func(proposedAt time.Time) {
+				future := l.Propose(fmt.Append(nil, proposedAt.UnixMilli(), " x"))
+				users.Go(func() {
+					_, _, err := future.Result()
+					took := time.Since(proposedAt)
+					entries.Add(1)
+					totalWait.Add(int64(took))
+					if err != nil || took > longestCommit {
+						t.Errorf("a commit took %v: %v", took, err)
+					}
+				})
+			})
+			users.Wait()
+			if mean := time.Duration(totalWait.Load() / entries.Load()); mean > 2*appendTakes {
+				t.Errorf("a commit took %v on average", mean)
+			}
+		})
+	}
+}
+
+func TestProposeBlocksWhenTheDiskCannotKeepUp(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		c := withSlowDisks(t, 1, nil)
+		l := c.Leader()
+		c.delays.Store(l.id, time.Second)
+		c.commit("a 1")
+		begun := time.Now()
+		var last *Future
+		for i := range 2 * inRaftMax {
+			last = l.Propose(fmt.Append(nil, i, " x"))
+		}
+		if took := time.Since(begun); took < time.Second {
+			t.Errorf("all entries were accepted within %v", took)
+		}
+		_, _, err := last.Result()
+		must(t, err)
 	})
 }
 

@@ -81,15 +81,18 @@ func (r *Raft) Fits(entry []byte) error {
 type proposals struct {
 	raft    *raft.Raft
 	metrics Metrics
+	disk    func() Disk
 
 	// order is held while an entry is handed to raft, so that entries are appended in the order of calls. Its holder
 	// waits while raft's queue is full.
 	order pause.Mutex
-	// gathered holds the shared entries that wait for the timer gather. The mutex order guards it.
+	// gathered holds the entries that wait for the timer gather. The mutex order guards it.
 	gathered []proposal
 	gather   *time.Timer
 	// inRaft queues the proposals handed to raft, in that order.
 	inRaft chan handed
+	// unanswered counts the proposals that raft has, and hasn't answered.
+	unanswered atomic.Int64
 	// stop is closed when raft is gone.
 	stop chan struct{}
 	wg   sync.WaitGroup
@@ -112,9 +115,9 @@ type handed struct {
 // inRaftMax bounds the proposals that wait for their outcome.
 const inRaftMax = 1024
 
-func newProposals(rf *raft.Raft, o Options) *proposals {
+func newProposals(rf *raft.Raft, o Options, disk func() Disk) *proposals {
 	p := &proposals{
-		raft: rf, metrics: o.Metrics, inRaft: make(chan handed, inRaftMax), stop: make(chan struct{}),
+		raft: rf, metrics: o.Metrics, disk: disk, inRaft: make(chan handed, inRaftMax), stop: make(chan struct{}),
 		open: make(map[*Future]struct{}), empty: make(chan struct{}),
 	}
 	p.gather = time.AfterFunc(time.Hour, p.handOverGathered)
@@ -125,7 +128,7 @@ func newProposals(rf *raft.Raft, o Options) *proposals {
 func (p *proposals) propose(entry []byte) *Future { return p.add(entry, false) }
 
 // add accepts an entry and returns its future. A shared entry waits for others: see Raft.ProposeShared. Any other entry
-// is handed to raft at once, together with the shared entries that wait.
+// is handed to raft at once, together with the shared entries that wait, unless the disk is slow (mustAwaitCommit).
 func (p *proposals) add(entry []byte, shared bool) *Future {
 	f := &Future{done: make(chan struct{})}
 	p.mu.Lock()
@@ -142,7 +145,7 @@ func (p *proposals) add(entry []byte, shared bool) *Future {
 
 	p.order.Lock()
 	defer p.order.Unlock()
-	p.gathered = append(p.gathered, proposal{f, entry})
+	p.gathered = append(p.gathered, proposal{f, entry, time.Now()})
 	if !shared {
 		p.handOver()
 	} else if len(p.gathered) == 1 {
@@ -151,11 +154,16 @@ func (p *proposals) add(entry []byte, shared bool) *Future {
 	return f
 }
 
-// handOver gives raft the gathered entries. The caller holds p.order.
+// handOver gives raft the gathered entries, or tries again soon if they have to wait. The caller holds p.order.
 func (p *proposals) handOver() {
+	if p.mustAwaitCommit() {
+		p.gather.Reset(gatherFor)
+		return
+	}
 	p.gather.Stop()
 	for _, next := range p.gathered {
-		h := handed{future: next.future, at: time.Now()}
+		p.unanswered.Add(1)
+		h := handed{future: next.future, at: next.at}
 		h.apply = p.raft.ApplyLog(raft.Log{Data: next.entry}, 0)
 		select {
 		case p.inRaft <- h:
@@ -184,6 +192,7 @@ func (p *proposals) wait() {
 		case h := <-p.inRaft:
 			endWith(h.apply, p.stop)
 			err := classify(h.apply.Error())
+			p.unanswered.Add(-1)
 			p.metrics.Proposed(time.Since(h.at), err)
 			if err != nil {
 				p.finish(h.future, 0, nil, err)

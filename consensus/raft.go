@@ -187,7 +187,7 @@ func (r *Raft) run(rf *raft.Raft) error {
 	if err = errors.Join(err, r.checkLog()); err != nil {
 		return errors.Join(err, r.fsm.failed, rf.Shutdown().Error())
 	}
-	r.proposals = newProposals(rf, r.opts)
+	r.proposals = newProposals(rf, r.opts, r.Disk)
 	r.proposals.start()
 	r.lead.start()
 	r.elector.start()

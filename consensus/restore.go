@@ -43,7 +43,8 @@ type Restoration struct {
 // checkPatience bounds the wait, before Check, for committed entries to be applied. The wait blocks raft's main loop.
 const checkPatience = 5 * time.Second
 
-// RestoreSnapshot replaces the whole cluster's state with a saved one, on the leader. Proposals in flight are lost.
+// RestoreSnapshot replaces the whole cluster's state with a saved one, on the leader. Proposals in flight are lost, or
+// are applied to the restored state.
 //
 // A restore is the only change of the state that no majority agrees to first: the leader loads the snapshot, and then
 // the followers install it. A leader that is deposed in between holds a state that was never committed, and would apply
