@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -121,6 +123,41 @@ func TestRestoreUndoesNoRevocation(t *testing.T) {
 		}
 		must(t, l.WaitSettled(ctx))
 		agree(t, ctx, l)
+	})
+}
+
+// TestRotationEndsThoughARestoreOvertakesAReportOfKeys has a follower report its new certificate after the leader has
+// restored a backup, and before the follower has loaded that state. The restored state refuses the report.
+func TestRotationEndsThoughARestoreOvertakesAReportOfKeys(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		var late atomic.Value // the follower's id
+		gotSnapshot := make(chan struct{})
+		l, ctx := tuned(t, "", func(id string, o *node.Options) {
+			o.ClusterTLS = true
+			o.Logger = o.Logger.WithOptions(zap.Hooks(func(e zapcore.Entry) error {
+				switch {
+				case late.Load() != id:
+				case e.Message == "renewed the node's certificate":
+					<-gotSnapshot
+				case e.Message == "copied to local snapshot":
+					close(gotSnapshot)
+					time.Sleep(100 * time.Millisecond) // on the virtual clock
+				}
+				return nil
+			}))
+		}, "joe", "mike", "robert")
+		leader, n := labtest.Leader(ctx, t, l)
+		follower := slices.DeleteFunc(l.Living(), func(id string) bool { return id == leader })[0]
+		late.Store(follower)
+		file := save(t, ctx, n)
+		must(t, n.Keys().RotateTLS(ctx))
+		wait.Until(t, "only the follower's report is missing", func() bool {
+			isReported := func(m api.TLSMember) bool { return m.Certificate == 2 }
+			return len(slices.DeleteFunc(n.Keys().TLS().Members, isReported)) == 1
+		})
+		_, err := restore(ctx, n, file, api.RestoreOptions{})
+		must(t, err)
+		wait.Until(t, "the rotation is over", func() bool { return n.Keys().TLS().Next == 0 })
 	})
 }
 

@@ -91,7 +91,10 @@ func (l *Leader) remove(ctx context.Context, req peers.Request) (peers.Answer, e
 			return peers.Answer{}, err
 		}
 	}
-	_, err := l.o.State.Propose(ctx, &fsm.Forget{ID: id})
+	res, err := l.o.State.Propose(ctx, &fsm.Forget{ID: id})
 	l.o.Gossip.Forget(id)
+	if err == nil && res.Code == fsm.StaleGeneration { // the node's certificate isn't revoked yet
+		return peers.Answer{Refused: res.Msg, Hint: "remove the node again"}, nil
+	}
 	return peers.Answer{}, err
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/base/pause"
-	"github.com/botnode/botnode/replica"
 	"github.com/botnode/botnode/trust"
 )
 
@@ -238,8 +237,7 @@ func (k *Keys) reportKeys(ctx context.Context, t trustView) error {
 	if t.member.Holds >= cmd.Holds && t.member.Cert >= cmd.Cert && t.member.NotAfter >= cmd.NotAfter {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, replica.Timeout)
-	defer cancel()
-	_, err := k.state.Propose(ctx, cmd)
+	// A refusal is an error too: a report that a restore has overtaken must be repeated, or a rotation would never end.
+	_, err := k.state.Command(ctx, cmd)
 	return err
 }
