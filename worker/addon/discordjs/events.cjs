@@ -198,6 +198,11 @@ class RunningEvent {
     return true;
   }
 
+  /** Whether a listener or a request hasn't ended. The event stays open a little longer, until the next report. */
+  get isRunning() {
+    return this.open && !this.#settled;
+  }
+
   /** Whether nothing keeps the event open at the moment. */
   get #settled() {
     const listenersAreOver = this.#pending.listeners === 0 || this.#expired;

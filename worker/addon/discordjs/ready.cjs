@@ -183,7 +183,7 @@ class Readiness {
     const logouts = this.#logouts;
     const options = {
       timeoutMs: this.#timeoutMs,
-      isListening: () => Boolean(this.#listeners?.open),
+      isListening: () => Boolean(this.#listeners?.isRunning),
       isGivenUp: () => this.#eventsWait && this.hasRunEvent,
       onBusy: () => logouts === this.#logouts && onBusy(),
     };

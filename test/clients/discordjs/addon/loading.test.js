@@ -313,6 +313,16 @@ describe('the log says whether sleeps have ended the wait', { concurrency: 4 }, 
     })`);
     assert.doesNotMatch(await logOfWait(node), /has ended the wait/);
   });
+
+  test('nor has the reminder of a listener that returns just before the add-on looks', async (t) => {
+    // The blocked event loop makes the add-on's timer and the sleep end in the same turn, in that order.
+    const node = await run(t, `ready(async () => {
+      setTimeout(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200), 1400);
+      await sleep(1500);
+      setTimeout(console.log, 60_000);
+    })`);
+    assert.doesNotMatch(await logOfWait(node), /has ended the wait/);
+  });
 });
 
 test('the bound ends a load that never does', async (t) => {
