@@ -13,7 +13,7 @@ const gatherFor = 3 * time.Millisecond
 
 // ProposeShared is Propose for an entry that entries of other nodes are about to follow. The entry waits for them until
 // gatherFor has passed or Propose is called, so that one write to the disk and one message to each follower serve all.
-// On a slow disk it may wait longer, as any entry may.
+// After a slow append it may wait longer, as any entry may.
 func (r *Raft) ProposeShared(entry []byte) *Future {
 	if err := r.Fits(entry); err != nil {
 		return failed(err)
@@ -42,6 +42,7 @@ func (p *proposals) mustAwaitCommit() bool {
 	case p.suspended.Load(): // the successor needs all entries before its election
 		return false
 	}
+	// Only a leader waits, since a raft that has stopped may never answer.
 	return !p.disk().WasQuick && p.raft.State() == raft.Leader
 }
 

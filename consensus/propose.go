@@ -128,7 +128,7 @@ func newProposals(rf *raft.Raft, o Options, disk func() Disk) *proposals {
 func (p *proposals) propose(entry []byte) *Future { return p.add(entry, false) }
 
 // add accepts an entry and returns its future. A shared entry waits for others: see Raft.ProposeShared. Any other entry
-// is handed to raft at once, together with the shared entries that wait, unless the disk is slow (mustAwaitCommit).
+// is handed to raft at once, together with the shared entries that wait, unless mustAwaitCommit holds it back.
 func (p *proposals) add(entry []byte, shared bool) *Future {
 	f := &Future{done: make(chan struct{})}
 	p.mu.Lock()
@@ -274,7 +274,7 @@ func (p *proposals) awaitApplied(applied func() bool) {
 // abandonTimeout bounds the wait for a future that raft may never answer.
 const abandonTimeout = time.Second
 
-// lastAnswersWait gives the answers that raft gave just before it stopped time to reach their futures.
+// lastAnswersWait is how long raft's last answers may take to reach their futures after raft has stopped.
 const lastAnswersWait = 50 * time.Millisecond
 
 // abandon fails the proposals that raft left pending when it stopped.
