@@ -3,6 +3,7 @@ package consensus
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -279,4 +280,49 @@ func TestHungFollowerEndsOnceAnotherReplacesIt(t *testing.T) {
 		c.commit("b 1")
 		wait.Until(t, "it ends", func() bool { return len(fatal) > 0 })
 	})
+}
+
+// TestLeadershipEndsWhileEntriesAreHeldBack checks that each proposer learns the truth about its entry.
+func TestLeadershipEndsWhileEntriesAreHeldBack(t *testing.T) {
+	const appendTakes = 300 * time.Millisecond
+	for name, end := range map[string]func(c *slowDisks, l *testNode){
+		"kill":      func(c *slowDisks, l *testNode) { c.Kill(l, true) },
+		"partition": func(c *slowDisks, l *testNode) { c.Partition(l) },
+		"transfer":  func(c *slowDisks, l *testNode) { must(c.t, l.TransferLeadership(c.Context(), "")) },
+	} {
+		simtest.Sub(t, name, func(t *testing.T) {
+			c := withSlowDisks(t, 3, nil)
+			l := c.Leader()
+			c.delays.Store(l.id, appendTakes)
+			c.commit("before x")
+			ids := []string{"appended", "held1", "held2", "held3"}
+			var futures []*Future
+			for _, id := range ids {
+				futures = append(futures, l.Propose([]byte(id+" x")))
+			}
+			if inRaft := l.proposals.unanswered.Load(); inRaft != 1 {
+				t.Fatalf("raft has %d entries, and should have only the first", inRaft)
+			}
+			end(c, l)
+			for _, future := range futures {
+				receive(t, future.done)
+			}
+			c.Heal(l)
+			c.commit("after x")
+			c.EnsureSame()
+
+			applied := c.Leader().toy.read().Applied
+			for i, future := range futures {
+				_, _, err := future.Result()
+				isApplied := slices.Contains(applied, ids[i])
+				if (err == nil && !isApplied) || (NotAppended(err) && isApplied) {
+					t.Errorf("%s got the error %v, and the state has %v", ids[i], err, applied)
+				}
+			}
+			survivors := applied[1 : len(applied)-1]
+			if !slices.Equal(survivors, ids[:len(survivors)]) {
+				t.Errorf("entries are out of order, or have a gap: %v", applied)
+			}
+		})
+	}
 }
