@@ -35,6 +35,11 @@ func (m *Member) AskLeader(ctx context.Context, req peers.Request) error {
 	return err
 }
 
+// RemoveFromRaft takes the first step of a node's removal, on the leader.
+func (m *Member) RemoveFromRaft(ctx context.Context, id string) error {
+	return m.o.Raft.Remove(ctx, id)
+}
+
 // Lists reports whether a node is in this one's Raft configuration.
 func (m *Member) Lists(id string) bool { return m.o.Peers.IsMember(id) }
 

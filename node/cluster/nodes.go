@@ -37,7 +37,10 @@ func (n *Nodes) RemoveNode(ctx context.Context, id string, force bool) error {
 	if id == n.o.Raft.ID() {
 		return n.member.Leave(ctx)
 	}
-	if err := n.o.Peers.CheckMember(id); err != nil {
+	// A removal that was interrupted has left the node its certificate, and must be repeatable.
+	hasCertificate := false
+	n.o.State.View(func(s *fsm.State) { _, hasCertificate = s.Trust().Member(id) })
+	if err := n.o.Peers.CheckMember(id); err != nil && !hasCertificate {
 		return err
 	}
 	if !force && n.responds(ctx, id) {

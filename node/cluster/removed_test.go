@@ -1,11 +1,13 @@
 package cluster_test
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/testkit/labtest"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -74,6 +76,26 @@ func TestWhoCatchesUpIsNotCounted(t *testing.T) {
 		wait.Until(t, "joe is counted", func() bool { return counted("robert") == 2 })
 		if !joe.Registered() {
 			t.Error("joe is counted before he is registered")
+		}
+	})
+}
+
+// TestInterruptedRemovalCanBeRepeated begins with what is left if the leader dies in the middle of a removal, or if a
+// restore overtakes it: the node is out of Raft's configuration, and still has its certificate.
+func TestInterruptedRemovalCanBeRepeated(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		l, ctx := withTLS(t, 3, nil)
+		_, leader := labtest.Leader(ctx, t, l)
+		gone, _ := labtest.Follower(ctx, t, l)
+		l.Kill(gone)
+		must(t, memberOf(leader).RemoveFromRaft(ctx, gone))
+
+		must(t, leader.Admin().Nodes.RemoveNode(ctx, gone, false))
+		if members := leader.Keys().TLS().Members; len(members) != 2 {
+			t.Errorf("holders of certificates: %+v", members)
+		}
+		if err := leader.Admin().Nodes.RemoveNode(ctx, gone, false); !errors.Is(err, errs.ErrUnknownNode) {
+			t.Errorf("a removal after the complete one: %v", err)
 		}
 	})
 }

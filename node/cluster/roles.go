@@ -93,7 +93,7 @@ func (l *Leader) remove(ctx context.Context, req peers.Request) (peers.Answer, e
 	}
 	res, err := l.o.State.Propose(ctx, &fsm.Forget{ID: id})
 	l.o.Gossip.Forget(id)
-	if err == nil && res.Code == fsm.StaleGeneration { // the node's certificate isn't revoked yet
+	if err == nil && res.Code == fsm.StaleGeneration && l.o.Keys.Enabled() { // its certificate isn't revoked yet
 		return peers.Answer{Refused: res.Msg, Hint: "remove the node again"}, nil
 	}
 	return peers.Answer{}, err
