@@ -124,6 +124,9 @@ func (b *bank) catchUp() {
 		switch {
 		case len(q.answers) == 0:
 			unanswered++
+			if b.node != nil {
+				b.T.Logf("the command %d of %s has no answer", q.id, q.at.Format(time.StampMilli))
+			}
 		case len(q.answers) > 1 || b.db.get(fmt.Sprint("work:", q.id)) != 1:
 			wrong++
 		}

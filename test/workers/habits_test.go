@@ -55,15 +55,12 @@ func compareBanks(t *testing.T, command []string, work string) {
 		if i := slices.IndexFunc(plain, func(p harm) bool { return p.what == h.what }); i >= 0 {
 			figure += fmt.Sprintf(", %d under a plain supervisor", plain[i].count)
 		}
-		if h.count == 0 {
-			t.Log("FIGURE " + figure)
-		} else {
-			t.Error(figure)
-		}
+		t.Log("FIGURE " + figure)
 	}
 }
 
-// playStories appends the harms of each story when it is over, so they are kept if a later one ends the test.
+// playStories appends the harms of each story when it is over, so they are kept if a later one ends the test. Under
+// botnode, a harm fails the subtest that has the cluster, since only then are the logs of the nodes and the bot kept.
 func (b *bank) playStories(harms *[]harm) {
 	for _, s := range stories {
 		if !isChosen(s.name) || s.long && testing.Short() {
@@ -75,6 +72,9 @@ func (b *bank) playStories(harms *[]harm) {
 		b.count("errors of the bot", len(b.records("error"))-errorsBefore)
 		for _, h := range b.harms {
 			*harms = append(*harms, harm{s.name + ", " + h.what, h.count})
+			if b.node != nil && h.count != 0 {
+				b.T.Errorf("%s, %s: %d", s.name, h.what, h.count)
+			}
 		}
 	}
 }
