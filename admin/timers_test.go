@@ -90,7 +90,7 @@ func TestTimersByTheirKey(t *testing.T) {
 	c := &api.Client{BaseURL: serve(t, ServerOptions{Backend: f.backend()})}
 	ctx := t.Context()
 	for i, tt := range []struct{ key, body, value string }{
-		{"7", `{"guild_id":"5","channel_id":"6","value":{"a":[1]}}`, `{"a":[1]}`}, {"a/b", `{"value":null}`, `null`}, {"..", `{"x":1}`, `{"x":1}`}, {"é %2F?", "no\xffJSON", `"no\ufffdJSON"`}, {"run", ``, `""`},
+		{"7", `{"guild_id":"5","channel_id":"6","value":{"a":[1]}}`, `{"a":[1]}`}, {"a/b", `{"value":null}`, `null`}, {"..", `{"x":1}`, `{"x":1}`}, {"é %2F?", "no\xffJSON", "\"no\ufffdJSON\""}, {"run", ``, `""`},
 	} {
 		for j, act := range []func() error{func() error { return c.CancelTimer(ctx, "unban", tt.key) }, func() error { return c.RunTimer(ctx, "unban", tt.key) }} {
 			setTimer(f, uint64(2*i+j+1), "unban", tt.key, 4e12, tt.body)

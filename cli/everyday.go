@@ -103,7 +103,7 @@ func (e everyday) usageText(c *cobra.Command) string {
 		return s.String()
 	}
 	s.addGroups(e.listed(c), "This bot's commands", e.commands)
-	s.add("Global flags", c.PersistentFlags().FlagUsagesWrapped(helpWidth))
+	s.add("Global flags", flagList(c.PersistentFlags()))
 	s.note("Run `" + c.Name() + " COMMAND --help` for more about a command.\n" +
 		"Run `" + c.Name() + " --help-all` for all commands: shards, backups, credentials and more.")
 	return s.String()
@@ -121,5 +121,5 @@ func (e everyday) flagUsages(start *cobra.Command) string {
 	for _, name := range e.startFlags {
 		set.AddFlag(start.Flags().Lookup(name))
 	}
-	return set.FlagUsagesWrapped(helpWidth)
+	return flagList(set)
 }

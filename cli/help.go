@@ -119,7 +119,7 @@ func usageText(c *cobra.Command) string {
 	s.add("Examples", c.Example) // not wrapped, so that they can be pasted
 	s.addCommands(c)
 	s.addFlags(c.LocalFlags())
-	s.add("Global flags", c.InheritedFlags().FlagUsagesWrapped(helpWidth))
+	s.add("Global flags", flagList(c.InheritedFlags()))
 	if c.HasAvailableSubCommands() {
 		s.note("Run `" + c.CommandPath() + " COMMAND --help` for more about a command.")
 	}
@@ -199,7 +199,7 @@ func (s *helpSections) addFlags(fs *pflag.FlagSet) {
 				title = "Other flags"
 			}
 		}
-		s.add(g.title, set.FlagUsagesWrapped(helpWidth))
+		s.add(g.title, flagList(set))
 	}
 	others := new(pflag.FlagSet)
 	fs.VisitAll(func(f *pflag.Flag) {
@@ -207,5 +207,25 @@ func (s *helpSections) addFlags(fs *pflag.FlagSet) {
 			others.AddFlag(f)
 		}
 	})
-	s.add(title, others.FlagUsagesWrapped(helpWidth))
+	s.add(title, flagList(others))
 }
+
+// flagList returns the lines of help for some flags. A switch is shown as --json, where pflag would show
+// --json[=true|false].
+func flagList(flags *pflag.FlagSet) string {
+	shown := &pflag.FlagSet{SortFlags: flags.SortFlags}
+	flags.VisitAll(func(f *pflag.Flag) {
+		flag := *f
+		if f.Value.Type() == "bool" {
+			flag.Value = plainSwitch{f.Value}
+		}
+		shown.AddFlag(&flag)
+	})
+	return shown.FlagUsagesWrapped(helpWidth)
+}
+
+// plainSwitch passes for pflag's other kind of switch, whose help has no values.
+type plainSwitch struct{ pflag.Value }
+
+func (plainSwitch) Type() string     { return "boolfunc" }
+func (plainSwitch) IsBoolFlag() bool { return true }

@@ -20,7 +20,7 @@ func TestCompletePresence(t *testing.T) {
 		`{"foo":"bar"}`: "unknown status", `{"status":"asleep"}`: "unknown status", `[]`: "cannot unmarshal", `{`: "unexpected end", `null`: "unknown status",
 		`{"status":"idle","activities":{}}`: "activities", `{"status":"idle","activities":["x"]}`: "activity 1", `{"status":"idle","activities":[null]}`: "name is required",
 		`{"status":"idle","activities":[{"name":"a"},{"type":0}]}`: "activity 2: name is required", `{"status":"idle","activities":[{"name":1}]}`: "name",
-		`{"status":"idle","since":"now"}`: "invalid number", `{"status":"idle","afk":"no"}`: "afk",
+		`{"status":"idle","since":"now"}`: "json.Number", `{"status":"idle","afk":"no"}`: "afk",
 		`{"status":"idle","activities":[{"name":"` + strings.Repeat("x", 36_000) + `"}]}`: "limit is 3500",
 		`{"status":"idle","activities":[{"name":"` + strings.Repeat("<", 600) + `"}]}`:    "limit is 3500", // six bytes each on the way
 	} {

@@ -34,9 +34,6 @@ func (n *Node) captureCrashes() {
 	}
 	err := crash.Capture(n.o.DataDir)
 	n.cleanups.Add("crash output", crash.Release)
-	if slices.ContainsFunc(n.o.Bots, func(b *Bot) bool { return b.Handlers != nil }) {
-		err = errors.Join(err, crash.PrintLabels())
-	}
 	output, at, readErr := crash.Unreported(n.o.DataDir)
 	n.lastCrash = lastCrash{output: output, at: at}
 	n.warnOfCrashFile(errors.Join(err, readErr))

@@ -15,7 +15,7 @@ jobs:
     runs-on: ubuntu-latest
     # The scripts install Debian's packages, and the tests make network namespaces as root.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init
     env: # The checkout belongs to another user than root, so git has to be told to trust it.
       GIT_CONFIG_COUNT: 1
@@ -26,6 +26,10 @@ jobs:
         with:
           fetch-depth: 0 # tests build the released versions
           persist-credentials: false
+      - uses: actions/setup-node@v6 # Debian's is older
+        with:
+          node-version: 26
+          package-manager-cache: false
       - run: .ci/run
       - if: failure()
         uses: actions/upload-artifact@v4

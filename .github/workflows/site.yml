@@ -15,7 +15,7 @@ jobs:
     # Nothing is published until a maintainer lists the site in this variable: see CONTRIBUTING.md.
     if: contains(fromJSON(vars.PUBLISH_TO || '[]'), 'site')
     runs-on: ubuntu-latest
-    container: golang:1.26-bookworm # the script installs Debian's packages
+    container: golang:1.27-bookworm # the script installs Debian's packages
     env: # The checkout belongs to another user than root, so git has to be told to trust it.
       GIT_CONFIG_COUNT: 1
       GIT_CONFIG_KEY_0: safe.directory

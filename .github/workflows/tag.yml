@@ -20,7 +20,7 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           # The newest patch release. go.mod's line names the oldest, which lacks the security fixes since.
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache: false
       - run: make release
@@ -69,8 +69,7 @@ jobs:
           path: dist
       - uses: actions/setup-node@v6
         with:
-          node-version: 24 # trusted publishing needs npm 11.5.1, which the first releases of Node.js 24 lack
-          check-latest: true
+          node-version: 26 # trusted publishing needs npm 11.5.1 or later
           package-manager-cache: false
       - run: tools/publish npm "$GITHUB_REF_NAME"
 

@@ -1,6 +1,6 @@
 # A minimal image: a static binary, CA certificates and a data directory. For your own Go bot, copy this file into its
 # repository and build with `--build-arg PROGRAM=.`. The bot's binary is installed as /botnode.
-FROM golang:1.26 AS build
+FROM golang:1.27 AS build
 ARG PROGRAM=./cmd/botnode
 WORKDIR /src
 COPY go.mod go.sum ./

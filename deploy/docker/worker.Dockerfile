@@ -5,7 +5,7 @@
 #
 #     docker build --file worker.Dockerfile --tag mybot .
 #     docker run --detach --stop-timeout 135 --volume mybot:/data --env DISCORD_TOKEN --env BOTNODE_BOOTSTRAP=true mybot
-FROM node:22-slim
+FROM node:26-slim
 COPY --from=botnode /botnode /usr/local/bin/botnode
 # botnode needs the system's CA certificates, which the Node.js image lacks.
 COPY --from=botnode /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/

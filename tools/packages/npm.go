@@ -27,7 +27,7 @@ func (r *Release) NPMLauncher() (File, error) {
 	}
 	fields := manifest{
 		"bin":                  map[string]string{"botnode": "launcher.cjs"},
-		"engines":              map[string]string{"node": ">=16"},
+		"engines":              map[string]string{"node": ">=26"},
 		"optionalDependencies": binaries,
 	}
 	return r.npmPackage("botnode", fields, File{Name: "launcher.cjs", Content: launcher, Executable: true})

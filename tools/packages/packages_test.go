@@ -47,7 +47,7 @@ func TestEverySystemHasItsOwnFilesWithTheSameBytes(t *testing.T) {
 		t.Errorf("%d files", len(first))
 	}
 	for _, name := range []string{
-		"botnode-1.2.3.tgz", "botnode-win32-x64-1.2.3.tgz", "botnode-1.2.3-py3-none-macosx_12_0_arm64.whl",
+		"botnode-1.2.3.tgz", "botnode-win32-x64-1.2.3.tgz", "botnode-1.2.3-py3-none-macosx_13_0_arm64.whl",
 	} {
 		if first[name] == nil {
 			t.Errorf("there is no %s", name)

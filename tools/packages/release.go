@@ -31,8 +31,8 @@ type System struct {
 var Systems = []System{
 	{"linux", "amd64", "linux", "x64", []string{"manylinux2014_x86_64", "musllinux_1_1_x86_64"}},
 	{"linux", "arm64", "linux", "arm64", []string{"manylinux2014_aarch64", "musllinux_1_1_aarch64"}},
-	{"darwin", "amd64", "darwin", "x64", []string{"macosx_12_0_x86_64"}},
-	{"darwin", "arm64", "darwin", "arm64", []string{"macosx_12_0_arm64"}},
+	{"darwin", "amd64", "darwin", "x64", []string{"macosx_13_0_x86_64"}},
+	{"darwin", "arm64", "darwin", "arm64", []string{"macosx_13_0_arm64"}},
 	{"windows", "amd64", "win32", "x64", []string{"win_amd64"}},
 	{"windows", "arm64", "win32", "arm64", []string{"win_arm64"}},
 }

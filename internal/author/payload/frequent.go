@@ -1,6 +1,9 @@
 package payload
 
 import (
+	jsonv1 "encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"runtime/debug"
 	"slices"
@@ -9,9 +12,6 @@ import (
 
 	dgo "github.com/disgoorg/disgo/discord"
 	"github.com/disgoorg/disgo/gateway"
-	jsonv2 "github.com/go-json-experiment/json"
-	"github.com/go-json-experiment/json/jsontext"
-	jsonv1 "github.com/go-json-experiment/json/v1"
 )
 
 // This file decodes the most frequent events faster than disgo does, to the same values. disgo uses encoding/json,

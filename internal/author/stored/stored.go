@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"encoding"
 	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"maps"
@@ -26,8 +27,10 @@ func Decode[T any](raw []byte) (v T, err error) {
 	}
 	v = *new(T)
 	err = json.Unmarshal(raw, &v)
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok && wrong.Struct != "" {
-		return v, fmt.Errorf("can't decode the value as %T: field %s is not of type %v", v, wrong.Field, wrong.Type)
+	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
+		if path := pathOfWrongField[T](raw); path != "" {
+			return v, fmt.Errorf("can't decode the value as %T: field %s is not of type %v", v, path, wrong.Type)
+		}
 	}
 	var plain any
 	if err != nil || json.Unmarshal(raw, &plain) != nil {
@@ -39,6 +42,34 @@ func Decode[T any](raw []byte) (v T, err error) {
 			v, lost, unset)
 	}
 	return v, nil
+}
+
+// pathOfWrongField returns the names of the struct fields that lead to the first value which can't be decoded, with dots
+// between them. It leaves out the keys of maps, which encoding/json's error has, since those are users' data.
+func pathOfWrongField[T any](raw []byte) string {
+	err := jsonv2.Unmarshal(raw, new(T), json.DefaultOptionsV1(), json.ReportErrorsWithLegacySemantics(false))
+	wrong, ok := errors.AsType[*jsonv2.SemanticError](err)
+	if !ok {
+		return ""
+	}
+	var names []string
+	t := reflect.TypeFor[T]()
+	for token := range wrong.JSONPointer.Tokens() {
+		for t.Kind() == reflect.Pointer {
+			t = t.Elem()
+		}
+		switch t.Kind() {
+		case reflect.Map, reflect.Slice, reflect.Array:
+			t = t.Elem()
+		case reflect.Struct:
+			fields := fieldsOf(t)
+			if i := indexOfField(fields, token); i >= 0 {
+				names = append(names, fields[i].name)
+				t = fields[i].typ
+			}
+		}
+	}
+	return strings.Join(names, ".")
 }
 
 // renamed searches a decoded JSON value for an object that seems to have a renamed field. lost is a field of that
@@ -88,10 +119,7 @@ func hasOwnEncoding(t reflect.Type) bool {
 func renamedField(object map[string]any, fields []field) (lost, unset string) {
 	set := make([]bool, len(fields))
 	for _, name := range slices.Sorted(maps.Keys(object)) {
-		i := slices.IndexFunc(fields, func(f field) bool { return f.name == name })
-		if i < 0 {
-			i = slices.IndexFunc(fields, func(f field) bool { return strings.EqualFold(f.name, name) })
-		}
+		i := indexOfField(fields, name)
 		if i < 0 {
 			if object[name] != nil && !reflect.ValueOf(object[name]).IsZero() {
 				lost = name
@@ -113,6 +141,14 @@ func renamedField(object map[string]any, fields []field) (lost, unset string) {
 type field struct {
 	name string
 	typ  reflect.Type
+}
+
+// indexOfField returns the place of the field that encoding/json fills for a name, or -1.
+func indexOfField(fields []field, name string) int {
+	if i := slices.IndexFunc(fields, func(f field) bool { return f.name == name }); i >= 0 {
+		return i
+	}
+	return slices.IndexFunc(fields, func(f field) bool { return strings.EqualFold(f.name, name) })
 }
 
 // fieldsOf lists the fields that encoding/json fills, including those of embedded structs that aren't shadowed.

@@ -5,7 +5,7 @@ package kvjson
 import (
 	"bufio"
 	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
 	"io"
@@ -49,7 +49,8 @@ func Read(r io.Reader, opts Options) (List, error) {
 		return List{}, errors.New("the input is binary, or UTF-16 without a byte-order mark: save it as UTF-8")
 	}
 	in := &source{r: text}
-	in.json = json.NewDecoder(in)
+	// A value is stored as it is written, and List.add has better errors for the rest.
+	in.json = jsontext.NewDecoder(in, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	list, err := in.list(opts)
 	if err != nil {
 		return List{}, err
@@ -61,7 +62,7 @@ func Read(r io.Reader, opts Options) (List, error) {
 // source wraps the reader from which the JSON decoder reads. It counts lines, and limits how much the decoder buffers.
 type source struct {
 	r        io.Reader
-	json     *json.Decoder
+	json     *jsontext.Decoder
 	newlines int // in all that was read
 	pending  int // bytes read since the last complete object
 }
@@ -82,58 +83,56 @@ func (s *source) Read(b []byte) (int, error) {
 func newlines(b []byte) int { return bytes.Count(b, []byte("\n")) }
 
 func (s *source) list(opts Options) (list List, err error) {
-	begin, err := s.json.Token()
-	if _, syntax := errors.AsType[*json.SyntaxError](err); err != nil && !syntax && !errors.Is(err, io.EOF) {
+	begin, err := s.json.ReadToken()
+	if _, syntax := errors.AsType[*jsontext.SyntacticError](err); err != nil && !syntax && !errors.Is(err, io.EOF) {
 		return list, err
 	}
-	if begin != json.Delim('[') {
+	if begin.Kind() != jsontext.KindBeginArray {
 		return list, errors.New(`expected a JSON array of keys, such as [{"key":"prefix","value":"!"}]`)
 	}
-	var object json.RawMessage
-	for s.json.More() {
-		if err := s.json.Decode(&object); err != nil {
+	for s.json.PeekKind() != jsontext.KindEndArray {
+		object, err := s.json.ReadValue()
+		if err != nil {
 			return list, s.malformed(err)
 		}
 		s.pending = 0
 		if err := list.add(object, opts); err != nil {
-			line, _ := s.position()
-			return list, fmt.Errorf("line %d: %w", line-newlines(object), err)
+			return list, fmt.Errorf("line %d: %w", s.lineOf(s.json.UnreadBuffer())-newlines(object), err)
 		}
 		if opts.Progress != nil {
 			opts.Progress(len(list.Keys))
 		}
 	}
-	if _, err := s.json.Token(); err != nil {
+	if _, err := s.json.ReadToken(); err != nil {
 		return list, s.malformed(err)
 	}
-	line, _ := s.position()
-	if _, err := s.json.Token(); !errors.Is(err, io.EOF) {
+	line := s.lineOf(s.json.UnreadBuffer())
+	if _, err := s.json.ReadToken(); !errors.Is(err, io.EOF) {
 		return list, fmt.Errorf("line %d: unexpected text after the array: put all keys in one array", line)
 	}
 	return list, nil
 }
 
-// position returns the line up to which the decoder has accepted the text, and what it has read beyond that.
-func (s *source) position() (line int, rest []byte) {
-	rest, _ = io.ReadAll(s.json.Buffered()) // from memory
-	return 1 + s.newlines - newlines(rest), rest
-}
+// lineOf returns the line in which rest begins. rest is the end of what was read so far.
+func (s *source) lineOf(rest []byte) int { return 1 + s.newlines - newlines(rest) }
 
 // malformed adds the line to an error of the decoder.
 func (s *source) malformed(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("line %d: the list of keys is truncated", s.newlines+1)
 	}
-	line, rest := s.position()
-	// A decoder's offsets are not those of the text, so find the same fault again in the rest.
-	again, syntax := errors.AsType[*json.SyntaxError](json.Unmarshal(rest, new(json.RawMessage)))
-	if syntax && again.Error() == err.Error() {
-		line += newlines(rest[:again.Offset-1])
-		if c, size := utf8.DecodeRune(rest[again.Offset-1:]); size > 1 { // the decoder names only its first byte
+	rest := s.json.UnreadBuffer()
+	if syntax, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		accepted := syntax.ByteOffset - s.json.InputOffset()
+		rest = rest[min(max(accepted, 0), int64(len(rest))):]
+		err = syntax.Err
+		if c, size := utf8.DecodeRune(rest); size > 1 {
 			err = fmt.Errorf("invalid character %q: strings need straight quotes (\")", c)
 		}
+	} else if errors.Is(err, errTooLong) {
+		err = errTooLong
 	}
-	return fmt.Errorf("line %d: %w", line, err)
+	return fmt.Errorf("line %d: %w", s.lineOf(rest), err)
 }
 
 // distinct sorts the keys, and drops exact repeats. It refuses a key that appears with different values, because keys

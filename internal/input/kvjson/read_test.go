@@ -86,7 +86,7 @@ var refused = map[string]string{
 	"[{\"key\":\"a\",\"value\":1},\n\n{\n\"key\":\"b\"\n}\n\n]":    `line 3: key "b"`,
 	"[\n{\"key\":\"a\",\n\"value\":hi}\n\n]":                       "line 3: invalid character 'h'",
 	"[{\"key\":\"a\",\"value\":1}\n{\"key\":\"b\",\n\"value\":1}]": "line 2: ",
-	"[{\"key\":\"a\",\"value\":1},\n]":                             "line 2: invalid character ']'",
+	"[{\"key\":\"a\",\"value\":1},\n]":                             "line 1: invalid character ','",
 	"[\n{\"key\":\"a\",\"value\":1}":                               "line 2: the list of keys is truncated",
 	`[{"key":"a","val`:                                             "truncated",
 	"[]\n[]":                                                       "unexpected text after",

@@ -49,15 +49,6 @@ func Release() error {
 	return debug.SetCrashOutput(nil, debug.CrashOptions{})
 }
 
-// PrintLabels has the crash output show each goroutine's profiler labels, unless the user's GODEBUG turns that off.
-func PrintLabels() error {
-	setting := "tracebacklabels=1"
-	if others := os.Getenv("GODEBUG"); others != "" {
-		setting += "," + others
-	}
-	return os.Setenv("GODEBUG", setting) // the runtime notices the change
-}
-
 // Unreported returns the output that Capture has kept, and when it was written. The text is "" if there is none.
 func Unreported(dir string) (text string, at time.Time, err error) {
 	f, err := os.Open(filepath.Join(dir, UnreportedFileName))

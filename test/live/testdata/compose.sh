@@ -22,7 +22,7 @@ logged_in() {
 	false
 }
 
-# No image can be fetched, so the machine's own Node.js stands for node:22-slim. The packages are mounted, and so its
+# No image can be fetched, so the machine's own Node.js stands for node:26-slim. The packages are mounted, and so its
 # npm has nothing to do.
 has_images() {
 	mkdir -p ~/.docker/cli-plugins /root/base/bin
@@ -35,7 +35,7 @@ has_images() {
 	programs=(/bin/{node,sh,rm,ln,tr,cp,sleep,mkdir,dirname})
 	mapfile -t libraries < <(ldd "${programs[@]}" | grep -o '/lib[^ ]*' | sort -u)
 	tar -ch "${programs[@]}" "${libraries[@]}" /usr/share/nodejs -C /root/base bin/npm tmp |
-		docker import --change 'ENV PATH=/usr/local/bin:/bin' - node:22-slim
+		docker import --change 'ENV PATH=/usr/local/bin:/bin' - node:26-slim
 }
 
 runs_the_manuals_file() {
@@ -76,7 +76,7 @@ keeps_its_data_with_new_code() {
 in_a_panel() {
 	docker run --detach --name panel --user 988:988 --read-only --tmpfs /tmp --cap-drop ALL --network host \
 		--env HOME=/home/container --env GREETING=hello --env BOTNODE_DISCORD_API=$api --workdir /home/container \
-		--volume /srv/panel:/home/container --volume /live/bot/node_modules:/node_modules:ro node:22-slim \
+		--volume /srv/panel:/home/container --volume /live/bot/node_modules:/node_modules:ro node:26-slim \
 		./botnode start --bootstrap --log-format console --files data -- node bot.js
 	logged_in panel
 	counts "$1"
@@ -107,7 +107,7 @@ has_an_old_bot() {
 	cat > compose.yaml <<-END
 		services:
 		  bot:
-		    image: node:22-slim
+		    image: node:26-slim
 		    working_dir: /app
 		    command: [node, bot.js]
 		    init: true
@@ -120,7 +120,7 @@ has_an_old_bot() {
 		      - /live/bot/node_modules:/node_modules:ro
 		      - /etc/hostname:/without-botnode:ro
 		  db:
-		    image: node:22-slim
+		    image: node:26-slim
 		    command: [sleep, infinity]
 		    network_mode: none
 		    volumes: ["db:/var/lib/db"]

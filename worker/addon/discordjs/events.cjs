@@ -273,4 +273,14 @@ function quit() {
   unreported.clear();
 }
 
-module.exports = { RunningEvent, cause, count, current, describeError, inEvent, quit, runAs, thrown, track };
+// The type checker takes a class for a type only if it is exported in this form.
+exports.RunningEvent = RunningEvent;
+exports.cause = cause;
+exports.count = count;
+exports.current = current;
+exports.describeError = describeError;
+exports.inEvent = inEvent;
+exports.quit = quit;
+exports.runAs = runAs;
+exports.thrown = thrown;
+exports.track = track;

@@ -100,6 +100,7 @@ function callListeners(event, listeners, call) {
  */
 function hookEmit({ prototype }, rejected) {
   Object.defineProperty(prototype, REJECTED, { value: rejected });
+  /** @type {(this: EventEmitter, name: string | symbol, ...args: any[]) => boolean} */
   prototype.emit = function (name, ...args) {
     if (withheld) {
       withheld.push({ emitter: this, name, args });

@@ -28,6 +28,7 @@ function delaySigterm(received) {
   const emit = emitter.emit;
   /** @type {'waiting' | 'received' | 'released'} */
   let state = 'waiting';
+  /** @type {(this: typeof emitter, name: string | symbol, ...args: any[]) => boolean} */
   emitter.emit = function (name, ...args) {
     if (name !== 'SIGTERM' || state === 'released') return emit.call(this, name, ...args);
     // A second signal is ignored, since npm passes on a signal that the whole process group has got anyway.

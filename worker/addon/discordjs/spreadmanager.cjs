@@ -245,4 +245,6 @@ class SpreadManager {
   }
 }
 
-module.exports = { RemoteChild, SpreadManager };
+// The type checker takes a class for a type only if it is exported in this form.
+exports.RemoteChild = RemoteChild;
+exports.SpreadManager = SpreadManager;

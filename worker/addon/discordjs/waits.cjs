@@ -13,6 +13,7 @@ const { addWait, reportUsed } = require('./used.cjs');
 const { noteWaitForEvent } = require('./work.cjs');
 
 /** @typedef {import('node:events').EventEmitter} Emitter */
+/** @typedef {(this: Emitter, name: string | symbol, listener: (...args: any[]) => void) => Emitter} AddListener */
 /** @typedef {string | symbol} Name */
 /**
  * A listener that an event has added. It is brief if it belongs to a collector, or was added with `once`.
@@ -118,6 +119,7 @@ function watchWaits(emitter) {
   // code. `once` needs no hook, since it calls `on`.
   for (const method of /** @type {const} */ (['on', 'addListener', 'prependListener'])) {
     const add = emitter[method];
+    /** @type {AddListener} */
     emitter[method] = (name, listener) => {
       add.call(emitter, name, listener);
       if (ANSWERS.test(String(name))) current()?.makeFinal();
@@ -134,6 +136,7 @@ function watchWaits(emitter) {
  */
 function watchCollectors(collectors) {
   const add = collectors.on;
+  /** @type {AddListener} */
   collectors.on = function (name, listener) {
     if (inEvent()) addWait(this); // every collector comes here, since its constructor listens to `end`
     return add.call(this, name, listener);

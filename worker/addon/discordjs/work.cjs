@@ -142,4 +142,10 @@ function noteWaitForEvent() {
   if (work) work.awaitsEvent = true;
 }
 
-module.exports = { Work, asRequest, isLive, noteWaitForEvent, notePause, outsideWork };
+// The type checker takes a class for a type only if it is exported in this form.
+exports.Work = Work;
+exports.asRequest = asRequest;
+exports.isLive = isLive;
+exports.noteWaitForEvent = noteWaitForEvent;
+exports.notePause = notePause;
+exports.outsideWork = outsideWork;

@@ -1,6 +1,6 @@
 module github.com/botnode/botnode/test/clients/compiled
 
-go 1.26.0
+go 1.27.0
 
 require github.com/bwmarrin/discordgo v0.27.1
 
