@@ -60,6 +60,9 @@ linters:
       errorf: true
       asserts: true
       comparison: true
+    modernize:
+      disable:
+        - embedlit # a literal that names the embedded struct shows which fields belong together
     nolintlint:
       require-explanation: true
       require-specific: true
@@ -107,6 +110,9 @@ linters:
       - path: (_test\.go$|^test/|^internal/testkit/)
         linters: [staticcheck]
         text: 'is deprecated: Use \[[A-Z]'
+      # The log, the snapshots and the stories are stored as S2, which older versions must be able to read.
+      - linters: [staticcheck]
+        text: 'compress/s2\.\w+ is deprecated'
 
 formatters:
   enable:
