@@ -93,9 +93,8 @@ RACE = -race -gcflags=all=-dwarf=false $$(go list $(RACED) | grep -Ev '$(SERIAL)
 build-race:
 	CGO_ENABLED=1 go list -export -test $(RACE) >/dev/null
 
-# One thread for each package, because Go 1.26 gives all timers of a virtual clock one context of the race detector.
-# The detector crashes when two threads fire such timers at once (https://go.dev/issue/78156). It finds a race by the
-# missing order between two accesses, and so doesn't need them to be simultaneous.
+# One thread for each package, as in `make test`. The detector finds a race by the missing order between two accesses,
+# and so doesn't need them to be simultaneous.
 test-race test-race-all:
 	GOMAXPROCS=1 CGO_ENABLED=1 $(TEST) -short -timeout 30m -p $$(getconf _NPROCESSORS_ONLN) -parallel 2 $(RACE)
 

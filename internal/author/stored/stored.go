@@ -44,8 +44,8 @@ func Decode[T any](raw []byte) (v T, err error) {
 	return v, nil
 }
 
-// pathOfWrongField returns the names of the struct fields that lead to the first value which can't be decoded, with dots
-// between them. It leaves out the keys of maps, which encoding/json's error has, since those are users' data.
+// pathOfWrongField returns the names of the struct fields that lead to the first value which can't be decoded, with
+// dots between them. It leaves out the keys of maps, which encoding/json's error has, since those are users' data.
 func pathOfWrongField[T any](raw []byte) string {
 	err := jsonv2.Unmarshal(raw, new(T), json.DefaultOptionsV1(), json.ReportErrorsWithLegacySemantics(false))
 	wrong, ok := errors.AsType[*jsonv2.SemanticError](err)

@@ -49,7 +49,7 @@ func Read(r io.Reader, opts Options) (List, error) {
 		return List{}, errors.New("the input is binary, or UTF-16 without a byte-order mark: save it as UTF-8")
 	}
 	in := &source{r: text}
-	// A value is stored as it is written, and List.add has better errors for the rest.
+	// A value may have either. Elsewhere List.add refuses them, with an error that names the key.
 	in.json = jsontext.NewDecoder(in, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	list, err := in.list(opts)
 	if err != nil {
