@@ -30,10 +30,9 @@ func (r *run) verify(ctx context.Context, s step) error {
 	if err := r.awaitSpares(ctx, s.via); err != nil {
 		return err
 	}
-	awaitReturn(ctx, client)
 	restored := r.found.backup != nil
 	var st api.Status
-	err := r.awaitBot(ctx, client, &st, restored)
+	err := r.awaitBotAtHome(ctx, client, &st, restored)
 	if err == nil {
 		err = r.awaitSpares(ctx, s.via) // a node that had just joined may have begun its install only now
 	}
@@ -105,8 +104,12 @@ func lastingProblems(ctx context.Context, client *api.Client, st *api.Status) (p
 	return problems
 }
 
-// awaitReturn lets a bot get back to its home, which it has left if the run has restarted that node.
-func awaitReturn(ctx context.Context, client *api.Client) {
+// awaitBotAtHome is awaitBot, and then lets the bot get back to its home, which it has left if the run has restarted
+// that node. The status tells that a bot is away only once it runs.
+func (r *run) awaitBotAtHome(ctx context.Context, client *api.Client, st *api.Status, restored bool) error {
+	if err := r.awaitBot(ctx, client, st, restored); err != nil || !isAboutToReturn(st) {
+		return err
+	}
 	_ = try(ctx, returnWait, func(ctx context.Context) error { // verify tells of a bot that is still away
 		st, err := client.Status(ctx, false)
 		if err == nil && isAboutToReturn(&st) {
@@ -114,6 +117,7 @@ func awaitReturn(ctx context.Context, client *api.Client) {
 		}
 		return err
 	})
+	return r.awaitBot(ctx, client, st, restored)
 }
 
 // isAboutToReturn reports whether the bot is away from a home that could run it, and returns by itself soon.

@@ -1,8 +1,12 @@
 package setup
 
 import (
+	"encoding/json"
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/botnode/botnode/admin/api"
@@ -61,5 +65,32 @@ func TestWhichReturnToTheHomeIsAwaited(t *testing.T) {
 		if got := isAboutToReturn(st); got != tt.want {
 			t.Errorf("%s: it is %t, want %t", tt.name, got, tt.want)
 		}
+	}
+}
+
+func TestReturnIsAwaitedOfABotThatIsStillStarting(t *testing.T) {
+	t.Parallel()
+	status := func(state, node string, problems ...api.Problem) api.Status {
+		w := &api.Worker{
+			State: state, Node: node,
+			Home:   api.WorkerHome{Nodes: []string{"a"}, Failback: true, ReturnWaitMS: 10_000},
+			Copies: []api.WorkerCopy{{Node: "a"}, {Node: "b"}},
+		}
+		bot := api.Bot{Worker: w, ShardsByState: map[string]int{"ready": 1}}
+		return api.Status{Problems: problems, Bots: []api.Bot{bot}}
+	}
+	starting := status(api.WorkerDown, "")
+	away := status(api.WorkerActive, "b", api.Problem{Code: "worker_away"})
+	statuses := []api.Status{starting, away, away, starting, status(api.WorkerActive, "a")}
+	var asked atomic.Int64
+	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(statuses[min(int(asked.Add(1)), len(statuses))-1])
+	}))
+	defer node.Close()
+
+	var st api.Status
+	err := new(run).awaitBotAtHome(t.Context(), &api.Client{BaseURL: node.URL}, &st, false)
+	if got := workerIn(&st).Node; err != nil || got != "a" {
+		t.Errorf("the wait has ended with the bot on %q: %v", got, err)
 	}
 }
