@@ -49,7 +49,7 @@ func Read(r io.Reader, opts Options) (List, error) {
 		return List{}, errors.New("the input is binary, or UTF-16 without a byte-order mark: save it as UTF-8")
 	}
 	in := &source{r: text}
-	// A value may have either. Elsewhere List.add refuses them, with an error that names the key.
+	// A stored value may have duplicate names, or invalid UTF-8. List.add checks the fields around it.
 	in.json = jsontext.NewDecoder(in, jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
 	list, err := in.list(opts)
 	if err != nil {
