@@ -2,7 +2,6 @@ package fsm
 
 import (
 	"bytes"
-	"encoding/json"
 	"slices"
 
 	"github.com/botnode/botnode/cache"
@@ -105,8 +104,7 @@ func (m *matcher) blankMessages(val []byte, depth int) []byte {
 	} else {
 		brackets = []byte("{}")
 		_ = jsonscan.Fields(val, func(key, part []byte) bool {
-			name, _ := json.Marshal(string(key)) // a string always marshals
-			return add(append(name, ':'), part)
+			return add(append(quoteJSON(string(key)), ':'), part)
 		})
 	}
 	if !changed {

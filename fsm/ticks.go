@@ -1,7 +1,7 @@
 package fsm
 
 import (
-	"encoding/json"
+	"fmt"
 	"slices"
 	"strconv"
 
@@ -75,10 +75,7 @@ func (c *Tick) apply(s *State) Result {
 	}
 	b.ticks[c.Name] = c.Due
 	lane := discord.Snowflake(xxh3.HashString(c.Name))
-	raw, _ := json.Marshal(struct { // a string and a number always marshal
-		Name string `json:"name"`
-		Due  int64  `json:"due"`
-	}{c.Name, c.Due})
+	raw := fmt.Appendf(nil, `{"name":%s,"due":%d}`, quoteJSON(c.Name), c.Due)
 	b.append(s, sh, &Entry{
 		Bot: b.Name, Shard: sh.Key, SID: tickSID, S: c.Due, Type: EventTick,
 		Lane: lane, At: c.At, Raw: raw, Handlers: []string{c.Name}, Runner: sh.Owner, Why: sh.Why,

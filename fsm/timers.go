@@ -1,7 +1,7 @@
 package fsm
 
 import (
-	"encoding/json"
+	"fmt"
 	"iter"
 	"slices"
 	"strconv"
@@ -205,11 +205,7 @@ func (b *Bot) fire(s *State, sh *Shard, key string, item KVItem, at int64) {
 
 // firedBody is the payload of a timer's entry: its body plus its function, id and time.
 func firedBody(function, id string, item KVItem) []byte {
-	head, _ := json.Marshal(struct { // strings and a number always marshal
-		Function string `json:"name"`
-		ID       string `json:"key"`
-		Due      int64  `json:"due"`
-	}{function, id, item.Expires})
+	head := fmt.Appendf(nil, `{"name":%s,"key":%s,"due":%d}`, quoteJSON(function), quoteJSON(id), item.Expires)
 	if len(item.Value) < len(`{"":0}`) {
 		return head
 	}
