@@ -15,6 +15,11 @@ import (
 	"github.com/chromedp/chromedp"
 )
 
+const (
+	phoneWidth  = 360
+	phoneHeight = 780
+)
+
 // buildSite returns the folder of the manual's site.
 func buildSite(t *testing.T) string {
 	t.Helper()
@@ -43,6 +48,7 @@ func TestSite(t *testing.T) {
 		b.visit("file://" + filepath.ToSlash(dir) + "/docs/setup.html")
 		b.searchFinds("restore a backup", "recovery.html#restore-a-backup")
 	})
+	t.Run("result on the same page, on a phone", func(t *testing.T) { resultScrollsOnAPhone(open(t), site) })
 	t.Run("pages", func(t *testing.T) { pagesFitAPhone(open(t), site, os.DirFS(dir)) })
 	t.Run("links and code", func(t *testing.T) {
 		b := open(t)
@@ -77,6 +83,12 @@ func searchAnswersQuestions(b *tab, site string) {
 		{"disk_low", "errors.html#disk_low"},
 		{"--worker-overlap", "reference.html#--worker-overlap"},
 		{"uninst", "machines.html#uninstall"},
+		{"view logs", "day-to-day.html#read-the-bots-output"},
+		{"update .env", "day-to-day.html#change-a-secret"},
+		{"vps", "sizing.html"},
+		{"database too big", "files.html#when-replication-stops"},
+		{"sudo without a password", "setup.html#what-you-need"},
+		{"go back to pm2", "machines.html#uninstall"},
 		{"lost quorum", "recovery.html"},
 	} {
 		b.searchFinds(c.question, c.answer)
@@ -87,10 +99,21 @@ func searchAnswersQuestions(b *tab, site string) {
 	b.count(`.md-search-result :is(`+forContributors+`)`, 0)
 }
 
+func resultScrollsOnAPhone(b *tab, site string) {
+	run(b, "a phone's size", chromedp.EmulateViewport(phoneWidth, phoneHeight))
+	b.visit(site + "docs/machines.html")
+	eval[bool](b, `(scrollTo(0, 500), true)`)
+	b.click(`label[for="__search"].md-header__button`)
+	b.see(`body[data-md-state="lock"]`)
+	b.searchFinds("uninstall", "machines.html#uninstall")
+	b.click(`.md-search-result a[href*="machines.html#uninstall"]`)
+	b.see(`body:not([data-md-state="lock"])`)
+	b.until(`Math.abs(document.getElementById('uninstall').getBoundingClientRect().top) < innerHeight / 4`)
+}
+
 // pagesFitAPhone also checks that no page loads anything from another host.
 func pagesFitAPhone(b *tab, site string, files fs.FS) {
-	const phoneWidth = 360
-	run(b, "a phone's size", chromedp.EmulateViewport(phoneWidth, 780))
+	run(b, "a phone's size", chromedp.EmulateViewport(phoneWidth, phoneHeight))
 	pages, _ := fs.Glob(files, "docs/*.html") // the pattern is valid
 	if len(pages) < 30 {
 		b.t.Fatalf("the site has only the pages %v", pages)

@@ -85,3 +85,12 @@ Reflect.set(self, '__search', {
   index: loadIndex(new URL('search/search_index.js', ownAddress).href),
   worker: URL.createObjectURL(new Blob(workerSource, { type: 'text/javascript' })),
 });
+
+// On a phone the theme fixes the page in place while the search is open, and afterwards scrolls back to where it was.
+// So a result on the same page can only be reached if that lock has ended before the browser follows the link.
+document.addEventListener('click', (event) => {
+  if (event.target instanceof Element && event.target.closest('.md-search-result__link')) {
+    document.body.removeAttribute('data-md-state');
+    document.body.style.top = '';
+  }
+});
