@@ -132,9 +132,14 @@ func (s goSite) startCommands() (end func()) {
 			answers[s.answerTo(asked, nil)]++
 		}
 		for i := range sent {
-			if got := answers[fmt.Sprint("count ", i+1)]; got != 1 {
+			want := fmt.Sprint("count ", i+1)
+			if got := answers[want]; got != 1 {
 				s.t.Errorf("%d users got the count %d", got, i+1)
 			}
+			delete(answers, want)
+		}
+		for answer, users := range answers {
+			s.t.Errorf("%d users got the answer %q", users, answer)
 		}
 		s.t.Logf("%d commands were answered", len(sent))
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/internal/testkit/sshlab"
 	"github.com/botnode/botnode/internal/testkit/testproc"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -81,6 +82,7 @@ func (s *site) startDiscord(port uint16, o sim.Options) {
 	must(s.t, err)
 	o.Listener = ln
 	o.Latency = -1
+	o.IsStub = deferral.IsStub // a command that waits for 2 s gets a stub before its answer
 	s.discord = sim.New(o)
 	must(s.t, s.discord.Start())
 	s.t.Cleanup(s.discord.Close)
