@@ -101,16 +101,33 @@ func (m *Manager) NoteUnplannedEnd(process fsm.NodeRef) {
 // awaitedRestarts counts the nodes whose process has ended within RestartWait, and that have registered no newer one.
 func (m *Manager) awaitedRestarts() (count uint32) {
 	m.o.Machine.View(func(_ uint64, s *fsm.State) {
-		m.crashes.mu.Lock()
-		defer m.crashes.mu.Unlock()
-		for id, ended := range m.crashes.ended {
-			node, isMember := s.Node(id)
-			if isMember && node.Inc <= ended.inc && time.Since(ended.at) < RestartWait {
+		for _, id := range s.Nodes() {
+			node, _ := s.Node(id)
+			process := fsm.NodeRef{ID: id, Inc: node.Inc}
+			// An end is noted before its link is dropped. So in this order, no end is missed.
+			endIsOnlyInLog := !node.Up && m.isLinkedAndNotStopped(process)
+			if endIsOnlyInLog || m.crashes.hasEndedLately(process) {
 				count++
 			}
 		}
 	})
 	return count
+}
+
+// isLinkedAndNotStopped reports whether this node still has a link to a process that has announced no stop. The leader
+// may record the end of such a process, and pass its entries on, before this node's own link notices that end.
+func (m *Manager) isLinkedAndNotStopped(process fsm.NodeRef) bool {
+	isLinked := m.o.Linked != nil && m.o.Linked(process)
+	hasStopped := m.o.Stopped != nil && m.o.Stopped(process)
+	return isLinked && !hasStopped
+}
+
+// hasEndedLately reports whether a process, or a newer one of its node, has ended unplanned within RestartWait.
+func (c *crashes) hasEndedLately(process fsm.NodeRef) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	ended, isKnown := c.ended[process.ID]
+	return isKnown && process.Inc <= ended.inc && time.Since(ended.at) < RestartWait
 }
 
 // AnnounceCrashedRun tells this node and the others that the run with this value of RunLabel has crashed this node's
