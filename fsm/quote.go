@@ -7,7 +7,7 @@ import (
 
 // quoteJSON returns a text as a JSON string, for use in the replicated state. All nodes must write the same bytes,
 // whichever Go has built them: for a byte that isn't UTF-8, encoding/json wrote the escape \ufffd up to Go 1.26, and
-// writes the character itself since. The escape is what released versions have stored.
+// writes U+FFFD unescaped since. The escape is what released versions have stored.
 func quoteJSON(text string) []byte {
 	quoted := []byte{'"'}
 	appendValid := func(valid string) {

@@ -99,12 +99,15 @@ func (m *Manager) NoteUnplannedEnd(process fsm.NodeRef) {
 }
 
 // awaitedRestarts counts the nodes whose process has ended within RestartWait, and that have registered no newer one.
+//
+// The leader may record an end, and pass the process's entries on, before this node's own link has noticed anything. So
+// an end in the log counts too, while that link is still up. Without a link, nothing tells how old such an end is.
 func (m *Manager) awaitedRestarts() (count uint32) {
 	m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		for _, id := range s.Nodes() {
 			node, _ := s.Node(id)
 			process := fsm.NodeRef{ID: id, Inc: node.Inc}
-			// An end is noted before its link is dropped. So in this order, no end is missed.
+			// The link is checked before the noted ends, because an end is noted before its link is dropped.
 			endIsOnlyInLog := !node.Up && m.isLinkedAndNotStopped(process)
 			if endIsOnlyInLog || m.crashes.hasEndedLately(process) {
 				count++
@@ -114,8 +117,7 @@ func (m *Manager) awaitedRestarts() (count uint32) {
 	return count
 }
 
-// isLinkedAndNotStopped reports whether this node still has a link to a process that has announced no stop. The leader
-// may record the end of such a process, and pass its entries on, before this node's own link notices that end.
+// isLinkedAndNotStopped reports whether this node still has a link to a process that has announced no stop.
 func (m *Manager) isLinkedAndNotStopped(process fsm.NodeRef) bool {
 	isLinked := m.o.Linked != nil && m.o.Linked(process)
 	hasStopped := m.o.Stopped != nil && m.o.Stopped(process)

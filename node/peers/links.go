@@ -61,8 +61,9 @@ func (p *Peers) Links(id string) bool {
 
 // Linked reports whether there is a link to a process.
 func (p *Peers) Linked(peer fsm.NodeRef) bool {
+	_, watched := p.watched.Load(peer.ID) // as in Links
 	l := p.links.get(peer.ID)
-	return l.isUp && l.incarnation == peer.Inc
+	return watched && l.isUp && l.incarnation == peer.Inc
 }
 
 // SettledLinks says by id whether there is a link to each other node. It leaves out those that have changed lately.
