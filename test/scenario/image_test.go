@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/testkit/testcluster"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
@@ -104,6 +105,8 @@ func (c *cluster) recoverFromJoe() {
 func TestLastCopyOfWritesIsKept(t *testing.T) {
 	t.Parallel()
 	goOn := func(c *cluster) {
+		// A node that has just started knows its leader before it has applied its log, and refuses writes until then.
+		c.WaitAll("the bot is known", func(st api.Status) error { return wait.That(len(st.Bots) > 0, "no bot yet") })
 		for i := range 150 {
 			c.OK("mike", "kv", "put", fmt.Sprint("other", i), "v")
 		}
