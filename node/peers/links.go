@@ -53,17 +53,24 @@ func (p *Peers) SetLink(peer fsm.NodeRef) {
 // DropLink notes that the link to a node has ended.
 func (p *Peers) DropLink(id string) { p.links.set(id, link{}) }
 
+// watchedLink returns the link to a node, and whether it is up. An event may arrive after the watch has ended, so the
+// link to a node that isn't watched never counts as up.
+func (p *Peers) watchedLink(id string) (l link, isUp bool) {
+	_, watched := p.watched.Load(id)
+	l = p.links.get(id)
+	return l, watched && l.isUp
+}
+
 // Links reports whether there is a link to any process of a node.
 func (p *Peers) Links(id string) bool {
-	_, watched := p.watched.Load(id) // an event may arrive after the watch has ended
-	return watched && p.links.get(id).isUp
+	_, isUp := p.watchedLink(id)
+	return isUp
 }
 
 // Linked reports whether there is a link to a process.
 func (p *Peers) Linked(peer fsm.NodeRef) bool {
-	_, watched := p.watched.Load(peer.ID) // as in Links
-	l := p.links.get(peer.ID)
-	return watched && l.isUp && l.incarnation == peer.Inc
+	l, isUp := p.watchedLink(peer.ID)
+	return isUp && l.incarnation == peer.Inc
 }
 
 // SettledLinks says by id whether there is a link to each other node. It leaves out those that have changed lately.
