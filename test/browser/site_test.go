@@ -89,6 +89,11 @@ func searchAnswersQuestions(b *tab, site string) {
 		{"database too big", "files.html#when-replication-stops"},
 		{"sudo without a password", "setup.html#what-you-need"},
 		{"go back to pm2", "machines.html#uninstall"},
+		{"undo a deploy", "deploy.html#roll-back"},
+		{"restore sqlite file from backup", "files.html#get-earlier-files-back"},
+		{"give a friend access to one bot", "project.html#let-a-friend-deploy"},
+		{"two bots on the same server", "machines.html#several-bots"},
+		{"stop old bot running twice", "setup.html#move-a-bot-that-runs-on-a-server"},
 		{"lost quorum", "recovery.html"},
 	} {
 		b.searchFinds(c.question, c.answer)
