@@ -16,7 +16,7 @@ import (
 func (a deployCommands) rollback() *cobra.Command {
 	c := &cobra.Command{
 		Use: "rollback [NUMBER]", Short: "Go back to an earlier release", Args: optionally("NUMBER"),
-		Long: "Deploy a release again: by default the older one that served last. " +
+		Long: "Deploy a release again: by default the earlier one that ran most recently. " +
 			"0 is the code in the nodes' own folders. The bot's files stay as they are, even if a migration has " +
 			"changed them. " +
 			"Needs a token with the deploy right, and has the exit codes of `botnode deploy`.",
