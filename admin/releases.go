@@ -70,7 +70,7 @@ func listReleases(q *request) error {
 
 func serving(b *fsm.Bot) api.Serving {
 	worker, _ := b.WholeWorker()
-	active, _ := worker.Active()
+	active, _ := worker.Loaded()
 	out := api.Serving{Where: active.Where, Release: active.Release, Why: worker.LastCrash()}
 	out.Crashes = worker.ProgramCrashes()
 	if b.HasParts() {
@@ -81,7 +81,7 @@ func serving(b *fsm.Bot) api.Serving {
 	out.Restart = restartstep.Of(b, time.Now())
 	for _, cp := range worker.Copies {
 		out.Crashing = out.Crashing || cp.Crashed
-		out.Starting = out.Starting || cp.State == fsm.CopyStarting
+		out.Starting = out.Starting || cp.State == fsm.CopyStarting || cp.IsLoading
 	}
 	return out
 }

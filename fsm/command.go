@@ -84,6 +84,7 @@ const (
 	KindResumeWorker    Kind = 123
 	KindAllow           Kind = 126
 	KindCountSuperseded Kind = 68
+	KindReportLoading   Kind = 131
 
 	// The node on which a worker runs, and the leadership that follows it.
 	KindReturnWorker     Kind = 76
@@ -275,6 +276,7 @@ var table = map[Kind]func() Command{
 	KindNoteBackup: func() Command { return new(NoteBackup) },
 
 	KindCountSuperseded: func() Command { return new(CountSuperseded) },
+	KindReportLoading:   func() Command { return new(ReportLoading) },
 
 	KindReturnWorker:     func() Command { return new(ReturnWorker) },
 	KindReportPort:       func() Command { return new(ReportPort) },

@@ -42,8 +42,8 @@ type Consumer struct {
 	Progress
 	Copies []Copy // the oldest first
 
-	// Version counts the restarts that were asked for. Started is the version of the last copy that became active.
-	// Failed is the version of the last copy that crashed before it became active.
+	// Version counts the restarts that were asked for. Started is the version of the last copy that became active and
+	// had loaded. Failed is the version of the last copy that crashed before that.
 	Version, Started, Failed uint64
 	// lastRestart is the version of a worker's last restart that wasn't for a release, as after `botnode env set`.
 	lastRestart uint64
@@ -198,6 +198,8 @@ type Copy struct {
 	awaited   *AwaitedAnswers
 	// Superseded is the copy's last CountSuperseded.
 	Superseded uint64
+	// IsLoading is explained at ReportLoading.
+	IsLoading bool
 }
 
 // Serves reports whether the copy may run events.

@@ -322,15 +322,12 @@ func (x reconciler) promote(cp *Copy) {
 	next := *cp
 	next.State = CopyActive
 	x.LostCopies.noteSuccessor(&next)
-	x.Started = max(x.Started, next.Version)
 	x.noteArrival(next.Supervisor)
 	x.notePromotion(&next)
 	x.Supervisor = next.Supervisor
 	x.remove(func(o *Copy) bool { return o.ID == next.ID })
 	x.Copies = append(x.Copies, next)
-	if !next.IsManager { // a manager runs no events, so its release serves only when one of its parts does
-		x.b.releaseServes(next.Release)
-	}
+	x.b.noteStarted(x.Consumer, &next)
 	x.noteFolder(&next)
 }
 
@@ -432,7 +429,7 @@ func (w *Worker) recordCrash(s *State, c *Consumer, cp *Copy, cause crashCause) 
 	if main := w.mainConsumer(); main != nil && IsOfWorker(c.Name) {
 		main.autoRestarts.last.ServedMS = 0 // a trial begins anew after a crash
 	}
-	if cp.Standby || cp.State >= CopyActive {
+	if hadStarted := cp.State >= CopyActive && !cp.IsLoading; cp.Standby || hadStarted {
 		return
 	}
 	c.Failed = max(c.Failed, cp.Version)

@@ -2,7 +2,7 @@ package fsm
 
 import "slices"
 
-// CountSuperseded reports how many events of a backlog have only updated the cache of a worker's copy.
+// CountSuperseded reports how many events of absences have only updated the cache of a worker's copy.
 //
 // Guard: the copy exists. A report that comes late or twice has no effect.
 type CountSuperseded struct {

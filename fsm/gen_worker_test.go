@@ -55,6 +55,7 @@ func (g *gen) consumer(s *State, b *Bot) Command {
 		return oneOf(g, "conversation", []Command{
 			&DescribeCopy{ConsumerRef: ref, ID: cp.ID, Handover: "a port", Lingers: "a menu", Defers: true},
 			&ReportPort{b.Name, cp.ID, 80},
+			&ReportLoading{ConsumerRef{b.Name, WorkerConsumer}, cp.ID, !cp.IsLoading},
 			&JudgeCanary{ConsumerRef: ref, ID: cp.ID, Failure: "failure"[:cp.ID%2]},
 			&ReportUse{ConsumerRef: ref, ID: cp.ID, Version: c.Version, For: "a menu", Until: 9},
 			&ReportUse{ConsumerRef: ref, ID: cp.ID, Version: c.Version, Left: 9},

@@ -146,6 +146,7 @@ func samples() map[Kind]Command {
 		KindReportPort:       &ReportPort{"b", 1, 2},
 		KindPinLeader:        &PinLeader{1},
 		KindAnnounceTransfer: &AnnounceTransfer{1, RecentMoves{joe, 2, 3}},
+		KindReportLoading:    &ReportLoading{ConsumerRef{"b", WorkerConsumer}, 1, true},
 		KindCountSuperseded:  &CountSuperseded{ConsumerRef{"b", WorkerConsumer}, 1, 2},
 		KindMarkOutdated:     &MarkOutdated{ID: "joe", On: true},
 		KindReportSlowDisk:   &ReportSlowDisk{Node: joe, IsSlow: true},

@@ -146,7 +146,7 @@ func (w *Worker) restartWorker() {
 		if cp.State > CopyOffered && cp.Release == w.Releases.Current && cp.Version >= c.lastRestart {
 			cp.Version = c.Version
 		}
-		if cp.State == CopyActive && cp.Version == c.Version && !w.takesTurns(c) {
+		if cp.State == CopyActive && !cp.IsLoading && cp.Version == c.Version && !w.takesTurns(c) {
 			c.Started = c.Version
 			w.releaseServes(cp.Release)
 		}

@@ -24,7 +24,7 @@ func memberCountIs(want int) func(*bench) bool {
 func awaitingRepair(intents discord.Intents) []Command {
 	guild := Event{S: 2, Type: discord.EventGuildCreate, Guild: repairedGuild, Raw: []byte(`{"id":"4","member_count":1}`)}
 	return []Command{
-		&Rules{N: rulesRepair},
+		&Rules{N: KnownRules},
 		&Events{Bot: testBot, Shard: shard0, Epoch: 1, SID: "s1", Prev: 1, Evs: []Event{guild}},
 		&Succession{Bot: testBot, Total: 2, Shards: []uint32{0}, On: true},
 		&Succeed{

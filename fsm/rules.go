@@ -6,8 +6,8 @@ import "fmt"
 // selects the effects of commands, so that nodes of two versions apply the log alike during an upgrade. A node that
 // meets newer rules in a log or a snapshot stops: see NewerRulesError.
 //
-// Rules 11 are released, with version 0.4. So a new command or effect belongs to rules 12.
-const KnownRules = 12
+// Rules 12 are released, with version 0.5. So a new command or effect belongs to rules 13.
+const KnownRules = 13
 
 // rulesOf maps the later kinds of command to the rules that added them. An older node would stop at a kind that it
 // doesn't know. So such a command has no effect, and must not be proposed, until every node knows its kind.
@@ -95,6 +95,8 @@ var rulesOf = map[Kind]uint64{
 
 	KindMarkOutdated:   RulesOutdated,
 	KindReportSlowDisk: rulesSlowDisk,
+
+	KindReportLoading: rulesLoading,
 
 	KindErase:        rulesErasure,
 	KindErased:       rulesErasure,
@@ -256,6 +258,8 @@ const (
 	rulesImplied     = 12 // the cache makes the changes that an event implies, and for which Discord sends no event
 	rulesWholeBefore = 12 // an entry's old object has its guild's id, and the old emojis and stickers are kept too
 	rulesRepair      = 12 // a successor's guilds repair the cache, and the numbers of members are renewed
+
+	rulesLoading = 13 // a worker's copy that is still loading may be active, and its start isn't over yet
 )
 
 // OldestHeldRules are the oldest rules at which an operator can keep a cluster with --hold-rules. Under these rules and

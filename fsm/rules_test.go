@@ -68,6 +68,7 @@ var releasedKinds = map[uint64][]Kind{
 	9:  {51, 52, 53, 56, 57, 58, 120, 121, 122, 123, 124, 125},
 	10: {59, 88, 89, 104, 105, 107, 108, 109, 126},
 	11: {55, 68, 69, 76, 77, 78, 79},
+	12: {9, 37, 38, 130},
 }
 
 // A new command without rules, or with those of its released neighbour, would stop the older nodes during an upgrade.

@@ -29,6 +29,13 @@ var addedFields = [...]savedField{
 		write:   (*writer).bool,
 		read:    (*reader).bool,
 	},
+	3: addedField[Copy, bool]{
+		rules:   rulesLoading,
+		holders: (*State).allCopies,
+		field:   func(cp *Copy) *bool { return &cp.IsLoading },
+		write:   (*writer).bool,
+		read:    (*reader).bool,
+	},
 }
 
 // savedField is an addedField of any type.

@@ -23,11 +23,14 @@ func TestGoldenAddedFields(t *testing.T) {
 	b = setup(t)
 	b.must(&Rules{N: rulesSlowDisk}, &ReportSlowDisk{Node: joe, IsSlow: true})
 	lines.Add("Node.HasSlowDisk", b.state.encodeAddedFields())
+	b = workerBench(t, "")
+	b.must(offer(1, joe), loading(1, true))
+	lines.Add("Copy.IsLoading", b.state.encodeAddedFields())
 	golden(t, "fields.txt", lines.String())
 }
 
 // releasedFields has the rules of the released rows of addedFields, by their numbers.
-var releasedFields = map[int]uint64{}
+var releasedFields = map[int]uint64{0: 12, 1: 12, 2: 12}
 
 // Under released rules, a new field would be in snapshots that the release can't read.
 func TestEachAddedFieldHasTheRulesThatAddedIt(t *testing.T) {

@@ -65,11 +65,11 @@ func (x reconciler) wanted() (version, release uint64) { return x.b.WantedOf(x.C
 
 func (x reconciler) isBehind(c *Consumer) bool { return x.b.AwaitsTurn(c) }
 
-// isSettled reports whether a consumer has an active copy that needs no replacement.
+// isSettled reports whether a consumer has an active copy that has loaded, and needs no replacement.
 func (x reconciler) isSettled(c *Consumer) bool {
 	x.Consumer = c
 	active := c.inState(CopyActive)
-	return active != nil && !x.isOld(active) && !x.mustLeave(active)
+	return active != nil && !active.IsLoading && !x.isOld(active) && !x.mustLeave(active)
 }
 
 // restartAll asks for a restart of the whole worker. wait is how long it may wait for a quiet moment.

@@ -32,7 +32,7 @@ const (
 	StepWaiting  = "waiting"  // the old process serves as usual until a quiet moment
 	StepDraining = "draining" // the old process finishes its events
 	StepStarting = "starting" // no process serves, and the new process hasn't logged in
-	StepLoading  = "loading"  // the new process has logged in, and events wait until it has loaded
+	StepLoading  = "loading"  // the new process has logged in, and commands wait until it has loaded
 	// In these two steps the worker is stopped for a command, which runs on the node that RestartStep.For names.
 	StepMigrating = "migrating" // the migration of a deploy
 	StepExec      = "exec"      // `botnode exec --stop`

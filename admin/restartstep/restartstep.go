@@ -24,7 +24,7 @@ func Of(b *fsm.Bot, now time.Time) *api.RestartStep {
 	isRolling := worker.Version > max(worker.Started, worker.Failed) || b.AwaitsLaunches()
 	for i := range parts {
 		part := &parts[i]
-		active, serves := part.Active()
+		active, serves := part.Loaded()
 		version, _ := b.WantedOf(part)
 		if serves && active.Version >= version && !b.AwaitsTurn(part) {
 			done++
@@ -54,12 +54,13 @@ func ofConsumer(worker *fsm.Consumer, now time.Time) *api.RestartStep {
 	}
 	has := func(match func(fsm.Copy) bool) bool { return slices.ContainsFunc(worker.Copies, match) }
 	starts := func(cp fsm.Copy) bool { return cp.State == fsm.CopyStarting || cp.State == fsm.CopyReady }
-	switch _, serves := worker.Active(); {
+	loads := func(cp fsm.Copy) bool { return cp.State == fsm.CopyActive && cp.IsLoading }
+	switch _, serves := worker.Loaded(); {
 	case serves, worker.Stop.InForce:
 		return nil
 	case has(func(cp fsm.Copy) bool { return cp.State == fsm.CopyDraining }):
 		return &api.RestartStep{Step: api.StepDraining}
-	case has(func(cp fsm.Copy) bool { return starts(cp) && cp.Pinned }): // a copy is pinned once it has logged in
+	case has(func(cp fsm.Copy) bool { return loads(cp) || (starts(cp) && cp.Pinned) }): // pinned means logged in
 		return &api.RestartStep{Step: api.StepLoading}
 	case has(starts):
 		return &api.RestartStep{Step: api.StepStarting}

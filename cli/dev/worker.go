@@ -52,7 +52,7 @@ func (s *session) workerStarted(ctx context.Context, first bool) error {
 	active := false
 	late := pause.Until(ctx, func() bool {
 		c, _ = s.consumer()
-		cp, ok := c.Active()
+		cp, ok := c.Loaded()
 		active = ok && cp.Node == s.lab.Node(nodeID).Self()
 		if active {
 			return true

@@ -70,7 +70,7 @@ func (p *workerHistory) note(c *fsm.Consumer, now time.Time) {
 	p.lost = c.LostCopies.Count
 	p.started = c.Started
 	p.crashed = slices.DeleteFunc(p.crashed, func(at time.Time) bool { return now.Sub(at) > crashWindow })
-	_, active := c.Active()
+	_, active := c.Loaded()
 	hasEndedAsPlanned := !active && !p.served.IsZero()
 	if c.Stop.InForce || hasEndedAsPlanned { // earlier crashes aren't why the worker has no process
 		p.crashed = nil
@@ -85,14 +85,14 @@ func (p *workerHistory) state(c *fsm.Consumer, now time.Time) string {
 	has := func(from, to fsm.CopyState) bool {
 		return slices.ContainsFunc(c.Copies, func(cp fsm.Copy) bool { return cp.State >= from && cp.State <= to })
 	}
-	switch {
+	switch _, hasLoaded := c.Loaded(); {
 	case c.Stop.InForce:
 		return api.WorkerStopped
-	case has(fsm.CopyActive, fsm.CopyActive):
+	case hasLoaded:
 		return api.WorkerActive
 	case has(fsm.CopyStarting, fsm.CopyStopping) && now.Sub(p.served) < replaceGrace:
 		return api.WorkerReplacing
-	case has(fsm.CopyStarting, fsm.CopyReady):
+	case has(fsm.CopyStarting, fsm.CopyActive):
 		return api.WorkerStarting
 	}
 	return api.WorkerDown

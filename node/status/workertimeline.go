@@ -69,7 +69,7 @@ func (w *workerWatch) look(b *fsm.Bot) []api.Happening {
 	if parts := b.PartsInUse(); len(parts) > 0 && parts[0].IsSupervised() && parts[0].Source != fsm.FromManager {
 		last = parts[0]
 	}
-	if active, ok := last.Active(); ok {
+	if active, ok := last.Loaded(); ok {
 		news = append(news, w.deploys(&b.Releases, active)...)
 	}
 	return news
