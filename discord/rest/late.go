@@ -104,10 +104,10 @@ func (l *Late) Defer(ctx context.Context, decidedRev uint64) error {
 		return err
 	case code == CodeAcknowledged:
 		outcome = deferral.Preceded
-	case l.hasExpired(ctx):
-		outcome = deferral.Expired
 	default:
-		outcome = deferral.Unclear
+		if outcome, err = l.outcomeOfRefusal(ctx); err != nil {
+			return err
+		}
 	}
 	return l.save(ctx, func(r *deferral.Record) {
 		// Several nodes may have sent this deferral, and each saves its outcome. The outcomes are ordered by how sure
@@ -135,12 +135,14 @@ func (l *Late) firstAnswerOfNode() []byte {
 	return fmt.Appendf(nil, `{"type":%d}`, l.Record.Type)
 }
 
-// hasExpired is called after Discord has refused a first answer. It reports whether the interaction is known to have
-// expired without any answer, which is so if Discord also refuses to fetch @original.
-func (l *Late) hasExpired(ctx context.Context) bool {
+// outcomeOfRefusal is called after Discord has refused a first answer. The interaction has expired without any answer
+// if Discord also refuses to fetch @original. If that fetch fails, nothing is known.
+func (l *Late) outcomeOfRefusal(ctx context.Context) (deferral.Outcome, error) {
 	_, err := l.fetchMessage(ctx, 0)
-	status, _ := refusalOf(err)
-	return status/100 == 4
+	if status, _ := refusalOf(err); status/100 == 4 && status != http.StatusTooManyRequests {
+		return deferral.Expired, nil
+	}
+	return deferral.Unclear, err
 }
 
 // Withdraw ends a deferral that is no longer needed. The real @original then says that the bot didn't respond, or

@@ -208,7 +208,7 @@ func certain(v api.Verdict) api.Verdict {
 }
 
 const hintReplay = "`botnode config set worker_replay=all` replays every event at later restarts, " +
-	"which suits a counting game or a bridge, but not a spam filter or a purge"
+	"which suits a bridge or a log, but not a spam filter or text commands"
 
 const hintCommand = "register a handler for the command or component, or remove it from Discord"
 
@@ -229,7 +229,7 @@ func (env *environment) skip(f *facts) (api.Verdict, bool) {
 	}
 	if i := slices.IndexFunc(f.Skipped, func(s story.Skip) bool { return s.Reason.IsSuperseded() }); i >= 0 {
 		return superseded.say(hintReplay,
-			"the event waited while the bot was away, and no listener was called, because %s",
+			"the event came while the bot was away, and no listener was called, because %s",
 			skipWords[f.Skipped[i].Reason]), true
 	}
 	if len(f.skippedFor(story.NoCommand)) > 0 {

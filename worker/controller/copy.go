@@ -66,8 +66,6 @@ type Copy struct {
 	usage    link.Usage // zero until the supervisor has measured the copy
 	// shardsTold is Usage.ShardsTold.
 	shardsTold int
-	// hasSuperseded means that the bot's log has the line about superseded events.
-	hasSuperseded bool
 }
 
 // NoteLogin records that the copy's program has sent an IDENTIFY, which may have to wait for the bot's sessions.

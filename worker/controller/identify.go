@@ -109,30 +109,34 @@ func (c *Copy) commitIdentify(ctx context.Context, intents discord.Intents) (sta
 	return res.Version, nil
 }
 
-// setOrigin prepares what all connections of the copy begin with, and gives it to the protocol: the guilds as they
-// were at startPos, and the recent messages. It is called for the copy's first IDENTIFY.
+// setOrigin prepares what all connections of the copy begin with, and gives it to the protocol: the guilds, and the
+// recent messages. It is called for the copy's first IDENTIFY.
 func (c *Copy) setOrigin(startPos uint64, intents discord.Intents, lacksAddon bool) error {
 	bot := c.ref.Bot
-	past, ok := c.pastAt(startPos)
-	if !ok {
-		c.Fail("the worker's pending events were dropped while it was starting")
-		return protocol.ErrStopped
-	}
-	guilds := past.With(c.earlyRepairs(startPos)).Cache()
-	c.runs.noteIdentify(intents, guilds)
-	c.host.input(func() { c.noteIntents(intents) })
-
-	origin := protocol.Origin{From: startPos, Last: startPos}
-	if !lacksAddon { // only an add-on can keep the listeners from running for old messages
-		origin.History = c.history(guilds, startPos, intents)
-	}
+	origin := protocol.Origin{From: startPos, GuildsAt: startPos, Last: startPos}
 	cluster := ""
-	c.host.o.Backend.View(func(s *fsm.State) {
+	c.host.viewLocked(func(s *fsm.State) {
 		if b := s.Bot(bot); b != nil {
 			cluster = fmt.Sprint(s.ClusterID, " ", s.Generation)
 			origin.Last = b.LastPos
 		}
+		// Without an add-on, the changes of an absence could only reach the cache by calling its listeners.
+		if lacksAddon && c.worker != nil && !c.worker.ReplaysAll() {
+			origin.GuildsAt = origin.Last
+		}
 	})
+	past, ok := c.pastAt(origin.GuildsAt)
+	if !ok {
+		c.Fail("the worker's pending events were dropped while it was starting")
+		return protocol.ErrStopped
+	}
+	guilds := past.With(c.earlyRepairs(origin.GuildsAt)).Cache()
+	c.runs.noteIdentify(intents, guilds)
+	c.host.input(func() { c.noteIntents(intents) })
+
+	if !lacksAddon { // only an add-on can keep the listeners from running for old messages
+		origin.History = c.history(guilds, startPos, intents)
+	}
 	// The program gets a key with each event: this prefix and the event's position. The prefix keeps the keys of
 	// different clusters and bots apart, and those from before and after a restore.
 	sum := sha256.Sum256([]byte(cluster + " " + bot))
@@ -140,7 +144,7 @@ func (c *Copy) setOrigin(startPos uint64, intents discord.Intents, lacksAddon bo
 
 	c.host.input(func() {
 		c.startGuilds = guilds
-		c.startPos = startPos
+		c.startPos = origin.GuildsAt
 		c.protocol.Begin(origin)
 	})
 	return nil

@@ -32,26 +32,6 @@ type knownInteraction struct {
 	nodesDefer bool
 }
 
-func nodesDefer(b *fsm.Bot) bool { return b.WorkerDefers() || b.AnyClientKey(fsm.RightDefer) }
-
-// interactionTransport adds a rest.ChannelFallback if a node has deferred the interaction in public. Nobody can delete
-// any other deferral. It decides at each use, since a later step may read a newer record.
-type interactionTransport struct {
-	request *request
-	next    http.RoundTripper
-}
-
-// RoundTrip implements http.RoundTripper.
-func (t interactionTransport) RoundTrip(req *http.Request) (*http.Response, error) {
-	in := t.request.interaction.found
-	late := t.request.late
-	isPublic := late.Record.Type == deferral.Deferred && !late.Record.Private
-	if in == nil || !isPublic || !late.Record.MayBeDeferred() {
-		return t.next.RoundTrip(req)
-	}
-	return rest.ChannelFallback{Interaction: in.Interaction, API: late.API, Next: t.next}.RoundTrip(req)
-}
-
 // lockInteraction waits until no other request with the same token may change the interaction's record. It then
 // reads the record into x.late.
 func (x *request) lockInteraction() (err error) {
@@ -66,7 +46,6 @@ func (x *request) lockInteraction() (err error) {
 	}
 	// These two fields are all that a request to the webhook needs. For a callback, beginFirstAnswer replaces them.
 	fromPath := deferral.Interaction{Application: x.interaction.idInPath, Token: token}
-	x.transport = interactionTransport{request: x, next: x.transport}
 	x.late = x.host.newLate(x.bot, api, fromPath, x.transport)
 	x.late.ForClients = x.copy == nil
 	x.late.ByOrder = x.copy != nil && !x.copy.matchesByContent()
@@ -150,7 +129,7 @@ func (x *request) readRecord() {
 		answeredHere = found != nil && found.Answered()
 		wasDeferred = found != nil && found.WasDeferred()
 		if b := s.Bot(x.bot); b != nil {
-			x.interaction.nodesDefer = nodesDefer(b)
+			x.interaction.nodesDefer = b.WorkerDefers() || b.AnyClientKey(fsm.RightDefer)
 		}
 	})
 	record := x.host.deferralRecord(x.bot, x.late.Token)

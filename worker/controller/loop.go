@@ -128,8 +128,8 @@ func (h *Host) carryOut(action protocol.Action) {
 		h.copies[a.Copy].noteAutoRestart(a.Why)
 	case protocol.Skipped:
 		h.copies[a.Copy].noteTooOld(a)
-	case protocol.Superseded:
-		h.copies[a.Copy].noteSuperseded(a)
+	case protocol.Missed:
+		h.copies[a.Copy].noteMissed(a)
 	case protocol.Unanswered:
 		h.copies[a.Copy].runs.listUnanswered(a.Entry)
 	case protocol.NeverAnswered:

@@ -151,18 +151,6 @@ func (c *Copy) noteReruns() {
 	c.keep(botlog.Line{Kind: api.LogReruns, Text: text})
 }
 
-// noteSuperseded records a superseded event, and writes a line for the copy's first one. A bot that needs each message
-// would otherwise break without a word.
-func (c *Copy) noteSuperseded(a protocol.Superseded) {
-	c.runs.recordSkip(a.Entry, skipReasons[a.Why])
-	c.listSkipped(a.Entry, skippedByReplay)
-	if !c.hasSuperseded {
-		c.hasSuperseded = true
-		c.keep(botlog.Line{Kind: api.LogStderr, Text: "botnode: some events that have waited call no listener, " +
-			"because of the setting worker_replay; `botnode worker status` counts them"})
-	}
-}
-
 // noteEnd writes the line for the end of a copy's processes.
 func (c *Copy) noteEnd(a protocol.Exited) {
 	if c.worker == nil {

@@ -14,7 +14,6 @@ import (
 	"github.com/botnode/botnode/internal/diagnostics/story"
 	"github.com/botnode/botnode/internal/events/origin"
 	"github.com/botnode/botnode/shard"
-	"github.com/botnode/botnode/worker/lookahead"
 	"github.com/botnode/botnode/worker/protocol"
 )
 
@@ -109,11 +108,6 @@ func (r *runs) noteIdentify(intents discord.Intents, guilds *cache.Cache) {
 	defer r.mu.Unlock()
 	r.lacksContentIntent = !intents.Has(discord.IntentMessageContent)
 	r.botUser = guilds.SelfID()
-}
-
-var skipReasons = map[lookahead.Reason]story.Reason{
-	lookahead.Undone: story.Undone, lookahead.Replaced: story.Replaced, lookahead.NewerChat: story.NewerChat,
-	lookahead.ReplayOff: story.ReplayOff,
 }
 
 // recordSkip records that no listener is called for an event.

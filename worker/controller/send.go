@@ -36,7 +36,6 @@ type Request struct {
 // An event's story is the record of what became of it, which operators can look up. "The protocol" is package
 // worker/protocol, which makes the node's decisions about workers.
 func (h *Host) Send(r Request) (res *http.Response, err error) {
-	r.Next = h.hideDeferrals(r)
 	x := &request{
 		host: h, bot: r.Client.Bot, route: r.Route, out: r.Request, transport: r.Next, refusalFor: r.RefusalFor,
 	}
@@ -56,6 +55,7 @@ func (h *Host) Send(r Request) (res *http.Response, err error) {
 		// 3. Admit the request, unless its copy is stopping. From here on, x.transport is a copyTransport.
 		err = x.admit(r)
 		defer x.copy.endRequest()
+		x.listAsOfCommand()
 
 		// 4. Before a write, commit the files that the worker has written.
 		if err == nil {

@@ -57,6 +57,16 @@ func (c *Copy) noteTooOld(a protocol.Skipped) {
 	}
 }
 
+// noteMissed records that an event only updates the copy's cache. Host.mu is held.
+func (c *Copy) noteMissed(a protocol.Missed) {
+	reason := story.Away
+	if a.IsUndone {
+		reason = story.Undone
+	}
+	c.runs.recordSkip(a.Entry, reason)
+	c.listSkipped(a.Entry, skippedByReplay)
+}
+
 // listSkipped lists an event that the copy doesn't run, if it is an interaction that no withdrawal lists. Host.mu is
 // held.
 func (c *Copy) listSkipped(e *fsm.Entry, reason string) {

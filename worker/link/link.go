@@ -295,10 +295,10 @@ const (
 	RerunsAlways = "always" // also final events, and events that are still running after DrainTimeoutMS
 )
 
-// The values of Settings.Replay. They say for which of the events that have waited for a worker its listeners are
-// called. The others only update its cache.
+// The values of Settings.Replay. They say for which of the events of a worker's absence its listeners are called.
+// The others only update its cache.
 const (
-	ReplayCurrent = "current" // those that no later event has superseded
+	ReplayCurrent = "current" // the interactions whose users still wait, and payments
 	ReplayAll     = "all"
 	ReplayNone    = "none" // as ReplayCurrent, but none from before the program's login
 )

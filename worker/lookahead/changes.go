@@ -74,7 +74,7 @@ func (c *Changes) readJournal(b *fsm.Bot, after uint64) {
 			key.user = s.id
 		}
 		isArchived := string(valueAt(e.Raw, "thread_metadata.archived")) == "true"
-		uncaches := isArchived || (s.effect == removes && s.kind != voiceState)
+		uncaches := isArchived || s.effect == removes
 		c.lists[key] = append(c.lists[key], &change{object: s.object, pos: e.Pos, uncaches: uncaches})
 	}
 	c.read = b.LastPos

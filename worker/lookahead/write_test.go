@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+
+	"github.com/botnode/botnode/fsm"
 )
 
 func TestParseWrite(t *testing.T) {
@@ -35,6 +37,12 @@ func TestParseWrite(t *testing.T) {
 			t.Errorf("%s: %+v, %t; want %+v", request, got, isWrite, want)
 		}
 	}
+}
+
+// event reads "TYPE FIELDS", with single quotes for double ones.
+func event(pos int, text string) *fsm.Entry {
+	name, fields, _ := strings.Cut(strings.ReplaceAll(text, "'", `"`), " ")
+	return &fsm.Entry{Pos: uint64(pos), Type: name, Guild: 1, Raw: []byte("{" + fields + "}")}
 }
 
 func TestOlderEventsCarryTheChangesThatWereSentAhead(t *testing.T) {

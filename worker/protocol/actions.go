@@ -6,7 +6,6 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/worker/link"
-	"github.com/botnode/botnode/worker/lookahead"
 )
 
 // Action is something that the host has decided, and that its caller has to carry out or take note of. It is one of the
@@ -137,11 +136,12 @@ type (
 		Copy        uint64
 		Interaction *Interaction
 	}
-	// Superseded says that an event of a backlog only updates the cache.
-	Superseded struct {
-		Copy  uint64
-		Entry *fsm.Entry
-		Why   lookahead.Reason
+	// Missed says that an event only updates the cache, because it came while the bot was away. IsUndone means that it
+	// is instead an interaction whose guild, channel or member was gone by its turn.
+	Missed struct {
+		Copy     uint64
+		Entry    *fsm.Entry
+		IsUndone bool
 	}
 	// Unanswered says that a canary fails because it hasn't answered a command. That belongs in the list of errors.
 	Unanswered struct {

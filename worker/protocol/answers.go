@@ -26,6 +26,7 @@ func (r *interactionRuns) begin(v *view, e *Event) {
 	}
 	e.interaction = in
 	in.run = interactionRun{stage: listenersRun, copy: r.copy, beganAt: r.now(), again: e.Again}
+	in.run.isLateCommand = in.Kind == origin.Command && millis(r.host.at.Wall-in.readAt) >= lateAfter
 	if e.answered {
 		in.answer.raise(answerSent)
 	}
@@ -122,13 +123,11 @@ type Answer struct {
 
 	runner *WorkerCopy
 	kind   int
-	// lesson is what the answer adds to its command's history, or 0.
-	lesson deferral.History
 }
 
-// BeginAnswer records that a first answer is on its way. kind is the answer's type, and private means that only its
-// user will see it. The caller calls EndAnswer when it knows the outcome.
-func (h *Host) BeginAnswer(state *fsm.State, in *Interaction, kind int, private bool) Answer {
+// BeginAnswer records that a first answer is on its way. kind is the answer's type. The caller calls EndAnswer when
+// it knows the outcome.
+func (h *Host) BeginAnswer(state *fsm.State, in *Interaction, kind int) Answer {
 	reached := in.answer.mayHaveReachedDiscord()
 	a := Answer{
 		Only: in.run.answers == 0, Repeated: in.run.again || reached, Reached: reached, runner: in.run.copy, kind: kind,
@@ -142,27 +141,18 @@ func (h *Host) BeginAnswer(state *fsm.State, in *Interaction, kind int, private 
 			c.reports.progressChanged = true
 		}
 	}
-	a.lesson = newLesson(state, in, in.Learn(kind, private))
-	return a
-}
-
-// newLesson returns learned if the cluster doesn't know that of a command yet, and else 0. The nodes choose the kind of
-// a later deferral by a command's history. If its proposal fails, the command's next use repeats it.
-func newLesson(state *fsm.State, in *Interaction, learned deferral.History) deferral.History {
-	b := state.Bot(in.Bot)
-	if b == nil || !state.Allows(fsm.KindAddHistory) || learned&^b.History(in.Command) == 0 {
-		return 0
+	// A form can't follow a deferral, so no node must defer this command again. If the proposal fails, the command's
+	// next use repeats it.
+	if b := state.Bot(in.Bot); kind >= deferral.Modal && b != nil && state.Allows(fsm.KindAddHistory) {
+		if b.History(in.Command)&deferral.OpenedModal == 0 {
+			h.propose(&fsm.AddHistory{Bot: in.Bot, Command: in.Command, History: deferral.OpenedModal})
+		}
 	}
-	return learned
+	return a
 }
 
 // EndAnswer records the outcome of a first answer. taken means that the program is told that Discord has accepted it.
 func (h *Host) EndAnswer(in *Interaction, a Answer, taken bool) {
-	// A refused answer may be the program's report of an error, which says nothing about the command. A modal is
-	// refused after a deferral, and has to prevent the next one.
-	if a.lesson != 0 && (taken || a.kind == deferral.Modal) {
-		h.propose(&fsm.AddHistory{Bot: in.Bot, Command: in.Command, History: a.lesson})
-	}
 	if taken {
 		in.answer.raise(answerAccepted)
 		in.answer.acceptedType = a.kind

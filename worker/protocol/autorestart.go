@@ -99,7 +99,7 @@ type autoRestart struct {
 
 // NoteMemory takes a measurement of the copy's memory, without its helper processes. It is 0 if that is unknown.
 func (c *WorkerCopy) NoteMemory(bytes uint64) {
-	if bytes > 0 && c.status.state >= fsm.CopyReady {
+	if bytes > 0 && c.status.state >= fsm.CopyReady && !c.life.isLoading() {
 		c.autoRestart.memory.note(bytes, c.status.hasServedFor(warmUp, c.now()))
 	}
 }

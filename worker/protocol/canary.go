@@ -40,7 +40,7 @@ type suspicion struct {
 // checkCanary proposes the verdict on the copy's release, if the copy is the canary and the verdict is due.
 func (c *WorkerCopy) checkCanary(v *view) {
 	j := &c.canary
-	if v.me.State != fsm.CopyActive || !v.bot.IsCanary(v.consumer, &v.me) {
+	if v.me.State != fsm.CopyActive || v.me.IsLoading || !v.bot.IsCanary(v.consumer, &v.me) {
 		*j = canary{}
 		return
 	}

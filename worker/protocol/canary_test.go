@@ -45,7 +45,7 @@ func (c *canaryRig) use(name string, user, answer int) *Interaction {
 	c.pass(c.tick)
 	in := c.interactions[0].all[len(c.interactions[0].all)-1]
 	if answer != 0 {
-		c.m.View(func(_ uint64, s *fsm.State) { c.EndAnswer(in, c.BeginAnswer(s, in, answer, false), true) })
+		c.m.View(func(_ uint64, s *fsm.State) { c.EndAnswer(in, c.BeginAnswer(s, in, answer), true) })
 	}
 	return in
 }
@@ -146,7 +146,7 @@ func TestVerdictOfACanary(t *testing.T) {
 		"Discord refuses the answers": {
 			during: []step{threeWait, func(c *canaryRig) {
 				in := c.interactions[0].all[0]
-				c.m.View(func(_ uint64, s *fsm.State) { c.EndAnswer(in, c.BeginAnswer(s, in, reply, false), false) })
+				c.m.View(func(_ uint64, s *fsm.State) { c.EndAnswer(in, c.BeginAnswer(s, in, reply), false) })
 			}},
 			seconds: 60,
 		},

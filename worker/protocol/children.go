@@ -161,7 +161,7 @@ func (f *family) expectEarlierParts(v *view) {
 func (f *family) proposeManagerReady() {
 	if f.isServing() {
 		ready := &fsm.UpdateCopy{ConsumerRef: f.Ref, ID: f.ID, State: fsm.CopyReady, IsManager: true}
-		f.reports.raiseState(f.host, ready)
+		f.reports.raiseState(f.host, fsm.CopyReady, ready)
 	}
 }
 

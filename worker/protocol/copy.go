@@ -101,7 +101,7 @@ func (c *copyBase) isOnlyServer(consumer *fsm.Consumer) bool {
 // proposeState asks the cluster to move the copy on to a later state. A later step sees the outcome in its view.
 func (c *copyBase) proposeState(state fsm.CopyState) {
 	if c.isServing() {
-		c.reports.raiseState(c.host, &fsm.UpdateCopy{ConsumerRef: c.Ref, ID: c.ID, State: state})
+		c.reports.raiseState(c.host, state, &fsm.UpdateCopy{ConsumerRef: c.Ref, ID: c.ID, State: state})
 	}
 }
 

@@ -46,8 +46,9 @@ type cursor struct {
 
 // Origin is where a copy begins to read the journal.
 type Origin struct {
-	// From is the position as of which the copy gets its guilds. Last is the journal's last position.
-	From, Last uint64
+	// From is the position after which the copy's events begin, GuildsAt the one as of which it gets its guilds, and
+	// Last the journal's last position.
+	From, GuildsAt, Last uint64
 	// KeyPrefix begins the keys of the copy's events.
 	KeyPrefix string
 	// History has the earlier events that the copy gets first, muted.

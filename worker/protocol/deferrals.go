@@ -7,6 +7,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/internal/events/origin"
+	"github.com/botnode/botnode/worker/link"
 )
 
 // If a program doesn't answer an interaction in time, a node defers it: it tells Discord that the answer will come
@@ -87,6 +88,14 @@ func (list *botInteractions) resumeWatching(now Time) {
 		list.startWatching(in)
 	}
 	list.awaitingContact = nil
+}
+
+// measure asks for the distance to Discord, unless that has just been done.
+func (h *Host) measure(bot string) {
+	if list := h.interactionsOf(bot); list != nil && h.at.Now >= list.measureAt {
+		list.measureAt = h.at.Now + measureEvery
+		h.emit(Measure{bot})
+	}
 }
 
 // SetDistance takes the result of a Measure.
@@ -265,7 +274,7 @@ func (d deferrer) waitForRunner(in *Interaction) time.Duration {
 // made the record, so no node has won it. The owner of the command's shard sends first, since it is the likeliest to be
 // alive and to reach Discord. The other nodes repeat the request as they repeat a deferral.
 func (d deferrer) sendRefusal(in *Interaction, r deferral.Record, age time.Duration) bool {
-	if r.Outcome != deferral.Unsent {
+	if r.Outcome != deferral.Unsent || in.Kind == origin.Modal { // the notice would close a form, and lose its text
 		return false
 	}
 	shard, _ := d.bot.Shard(in.shard)
@@ -323,8 +332,8 @@ func (d deferrer) considerDeferring(in *Interaction, r deferral.Record, age time
 	if !d.deferralIsDue(in, age, limit, least) {
 		return
 	}
-	// Choose the kind of deferral by how the command has answered before. The type 0 means that none fits.
-	r.Type, r.Private = in.Guess(d.bot.History(in.Command))
+	r.Type = in.Deferral(d.bot.History(in.Command))
+	r.Private = r.Type == deferral.Deferred // a public one would show the channel who has run which command
 	if r.Type != 0 {
 		d.proposeRecord(in, r)
 	}
@@ -332,10 +341,7 @@ func (d deferrer) considerDeferring(in *Interaction, r deferral.Record, age time
 
 // deferralIsDue reports whether a deferral has to be sent now, if at all. limit and least are as in deferAfter.
 func (d deferrer) deferralIsDue(in *Interaction, age, limit, least time.Duration) bool {
-	if d.now() >= d.list.measureAt {
-		d.list.measureAt = d.now() + measureEvery
-		d.host.emit(Measure{in.Bot})
-	}
+	d.host.measure(in.Bot)
 	if limit == deferral.After && age >= lateAfter { // the worker may be late because the leader's line is slow
 		d.host.timeLeaderIfUnknown()
 	}
@@ -370,7 +376,14 @@ func (d deferrer) deferAfter(in *Interaction) (limit, least time.Duration, neede
 	run := d.bot.WorkerRunOf(in.guild, in.Pos)
 	runsHere := in.run.copy != nil && in.run.copy.isServing() && in.run.expectsAnswer()
 	runsElsewhere := run.HasOwner && run.Node != d.host.Self && run.IsRead
+	replay := d.host.replayOf(d.bot)
+	// Only a slash command shows its user that it waits. The deferral of a click shows nothing, so its user would click
+	// again. That of a form closes it, and only the process that has opened a form is sure to know it.
+	mayWait := in.Kind == origin.Command || replaysAll(replay) || d.list.defersForClients
+	isOwnForm := runsHere && in.run.copy.interactions.menus.lastWrite(in) > 0
 	switch {
+	case in.Kind == origin.Modal && !isOwnForm && !mayWait:
+		return 0, 0, false
 	case runsHere && in.run.copy.events.anyRunning((*Event).isBacklog):
 		return deferral.After, beatEvery, true // a backlog slows the node too, so defer earlier
 	case runsHere:
@@ -382,10 +395,10 @@ func (d deferrer) deferAfter(in *Interaction) (limit, least time.Duration, neede
 	case runsElsewhere: // the owner's node would defer it, but may be cut off
 		return deferral.Latest, beatEvery, !run.IsAnswered
 	case run.HasOwner: // the owner is about to begin it, unless it is busy
-		return deferral.After, beatEvery, true
+		return deferral.After, beatEvery, mayWait
 	}
 	// No copy serves.
-	return deferral.After, 0, d.list.defersForClients || !d.host.isNeverReplayed(d.bot, in)
+	return deferral.After, 0, d.list.defersForClients || (mayWait && replay != link.ReplayNone)
 }
 
 // isBacklog reports whether a running event is work from a backlog. An event that waits for a user is not: it may run

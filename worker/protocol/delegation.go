@@ -85,9 +85,10 @@ func (l *lingering) take(v *view, entry *fsm.Entry) bool {
 	if inOwner != nil && inOwner.delegation.to == l.copy {
 		ownersStatus := &inOwner.stream.copy.status
 		e := &Event{Entry: entry, stream: stream, Again: inOwner.Again || ownersStatus.cameBeforeTakeover(entry.Pos)}
-		if !l.copy.delivery.beginAndSend(v, e) {
+		if !l.copy.delivery.begin(v, e) {
 			return false
 		}
+		l.send(e, modeRun)
 		inOwner.delegation.run = e
 		return true
 	}
@@ -123,7 +124,7 @@ func (l *lingering) ownersDecision(v *view, pos uint64) (inOwner *Event, decided
 	if inOwner == nil { // the owner has finished the event, or has passed over it
 		return nil, true
 	}
-	return inOwner, inOwner.isRunning() || inOwner.isDelegated()
+	return inOwner, inOwner.isRunning() || inOwner.isDelegated() || inOwner.isQueued
 }
 
 // settleDelegated reports whether a delegate has finished one of this copy's events. If the delegate is not going to

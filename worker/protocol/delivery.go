@@ -6,21 +6,26 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/worker/lookahead"
 )
 
 // This file gives a worker's copy the events of the journal. A copy with an add-on gets every event, in order, so that
 // its library's cache stays right. What the copy does with an event depends on who owns it, that is, which copy the
 // replicated state has chosen to run it.
 //
-// The copy runs the events that it owns, and holds those that another copy runs (held.go). Finished events are muted:
-// they only update the library's cache.
+// The copy runs the events that it owns, and holds those that another copy runs (held.go). Finished events, and
+// those of an absence (absence.go), are muted: they only update the library's cache.
 
 // delivery decides which events a copy gets, when, and in which mode.
 type delivery struct {
 	component
 	pace      pace
 	allowance allowance
-	// nextEventWaitsFor is the last step's result of findWait.
+	// passed has the changes that have overtaken held events.
+	passed lookahead.Newest
+	// queueWaits means that this step has left an event in the queue.
+	queueWaits bool
+	// nextEventWaitsFor is what the last step has left an event waiting for: see findWait.
 	nextEventWaitsFor string
 }
 
@@ -56,30 +61,23 @@ func (d *delivery) follow(v *view) (more bool) {
 		return d.startFollowing()
 	}
 	if v.me.State == fsm.CopyStarting && !v.hasActiveCopy() {
-		// This copy takes over as soon as it has loaded. It can run the events then, and needn't hold them now.
+		// This copy takes over in a moment, or when it has loaded. It needn't hold events until then.
 		return false
 	}
 	if v.me.Serves() {
 		d.copy.life.announceTakeover()
 	}
-	waits := d.settleHeldEvents(v)
-	// Only a draining copy that has to end before its successor serves has the limit fsm.NoDrainLimit. No other copy
-	// can run new events yet, so this copy takes them as long as it has to wait for a slow event anyway (servesOn).
-	// After that, new events are left to the successor, so that this copy can finish and stop.
-	if v.me.DrainLimit == fsm.NoDrainLimit && !d.copy.life.servesOn() {
-		waits = true
-	}
+	waits := d.settleHeldEvents(v) || (d.copy.ReplaysAll() && d.takesNoMoreCommands(v))
 	if !waits {
 		waits = d.takePage(v, d.take)
 	}
 	if v.me.Serves() && !d.cursor.takesNoMore && d.hasProgressToReport(v) {
 		d.reports.progressChanged = true
 	}
-	if d.cursor.read == v.bot.LastPos && !waits {
-		d.endCatchUp()
-		d.copy.superseding.forgetBacklog()
-	} else {
+	if waits || d.cursor.read < v.bot.LastPos {
 		d.sendAutocompletionsAhead(v)
+	} else if !d.queueWaits {
+		d.endCatchUp()
 	}
 	d.noteCaughtUp(v)
 	d.noteDrainLimit(v)
@@ -109,10 +107,7 @@ func (d *delivery) take(v *view, entry *fsm.Entry) bool {
 	if d.copy.voice.wasSentAhead(entry.Pos) {
 		return d.copy.voice.passSentAhead(entry.Pos, d.connections.forEvent(entry))
 	}
-	if d.addons.reportEvents() {
-		return d.takeBy(d.takeWithAddon, v, entry)
-	}
-	return d.takeBy(d.takeWithoutAddon, v, entry)
+	return d.takeBy(d.takeInTurn, v, entry)
 }
 
 // takeBy does what all ways to take an event have in common.
@@ -125,16 +120,19 @@ func (d *delivery) takeBy(take func(*view, *fsm.Entry) bool, v *view, entry *fsm
 	if taken {
 		d.copy.voice.noteVoiceEvent(entry)
 	}
+	if taken && d.events.anyIsHeld() {
+		d.passed.Note(entry)
+	}
 	return taken
 }
 
-// takeWithAddon is take for a copy that can run, hold and mute events.
-func (d *delivery) takeWithAddon(v *view, entry *fsm.Entry) bool {
+// takeInTurn is take for an event that wasn't sent ahead.
+func (d *delivery) takeInTurn(v *view, entry *fsm.Entry) bool {
 	if !d.mayTake(v, entry.Pos) {
 		return false
 	}
 	if entry.Type == fsm.EventRepair {
-		if stream := d.connections.ofGuild(entry.Guild); stream != nil {
+		if stream := d.connections.ofGuild(entry.Guild); stream != nil && stream.withAddon {
 			stream.pushRepair(entry)
 		}
 		return true
@@ -147,49 +145,21 @@ func (d *delivery) takeWithAddon(v *view, entry *fsm.Entry) bool {
 		stream.pushMuted(entry)
 		return true
 	}
+	if !stream.withAddon && !v.owns(entry.Pos) { // its cache would get the event out of order, or not at all
+		return false
+	}
 	e := &Event{Entry: entry, stream: stream}
-	if !v.owns(e.Pos) || d.copy.interactions.mayHaveUnseenDeferral(v, entry) {
-		d.send(e, modeHold)
-		return true
-	}
-	isSkipped, isKnown := d.copy.superseding.skipIfOver(v, entry)
-	if !isKnown {
+	switch d.decide(v, e) {
+	case eventBlocks:
 		return false
-	}
-	if isSkipped {
+	case eventStaysHeld:
+		d.hold(e)
+	case eventDropped:
 		stream.pushMuted(entry)
-		return true
+	case eventBegun:
+		d.send(e, modeRun)
 	}
-	if d.copy.interactions.skipIfStale(v, entry) {
-		return true
-	}
-	if d.leavesToOlderCopy(e) {
-		d.send(e, modeHold)
-		return true
-	}
-	return d.beginAndSend(v, e)
-}
-
-// takeWithoutAddon is take for a copy whose library runs each event that it is sent.
-func (d *delivery) takeWithoutAddon(v *view, entry *fsm.Entry) bool {
-	if !d.mayTake(v, entry.Pos) {
-		return false
-	}
-	stream := d.connections.forEvent(entry)
-	if stream == nil || v.needsNoRun(entry) || d.copy.voice.isAboutGhost(entry) {
-		return true
-	}
-	if !v.owns(entry.Pos) || d.copy.interactions.mayHaveUnseenDeferral(v, entry) {
-		return false
-	}
-	isSkipped, isKnown := d.copy.superseding.skipIfOver(v, entry)
-	if !isKnown {
-		return false
-	}
-	if isSkipped || d.copy.interactions.skipIfStale(v, entry) {
-		return true
-	}
-	return d.beginAndSend(v, &Event{Entry: entry, stream: stream})
+	return true
 }
 
 // updatesCache reports whether a library needs an event even if no listener is called for it. It doesn't need an
@@ -198,23 +168,14 @@ func updatesCache(e *fsm.Entry) bool {
 	return e.Type != discord.EventInteractionCreate && e.Type != discord.EventVoiceServerUpdate && !e.Blanked()
 }
 
-// beginAndSend sends the copy an event to run. It reports false if the event has to wait.
-func (d *delivery) beginAndSend(v *view, e *Event) bool {
-	if !d.begin(v, e) {
-		return false
-	}
-	d.send(e, modeRun)
-	return true
-}
-
 // begin marks an event as running. It reports false if the event has to wait.
 func (d *delivery) begin(v *view, e *Event) bool {
 	earlier, _ := v.consumer.Opened(e.Pos) // what earlier copies have reported about this event
 	// Deaths counts the crashes in which the event was running. After several, it is a suspect, and has to run alone.
 	suspect := earlier.Deaths >= fsm.AloneAfter && d.addons.reportEvents()
 	again := e.Again || d.status.cameBeforeTakeover(e.Pos)
-	d.nextEventWaitsFor = d.findWait(v, e, again, suspect)
-	if d.nextEventWaitsFor != "" {
+	if wait := d.findWait(v, e, again, suspect); wait != "" {
+		d.nextEventWaitsFor = wait
 		return false
 	}
 	d.beginPaced(e)

@@ -24,6 +24,7 @@
 // A WorkerCopy takes the inputs, and leaves most decisions to three components:
 //
 //	delivery         which events the copy gets, and when
+//	  queue          the slash commands that wait, and that later events pass
 //	  pace           how far apart the events of a backlog begin
 //	  allowance      which events the cluster has allowed the copy to begin
 //	interactionRuns  the interactions that the copy runs
@@ -40,7 +41,7 @@
 //
 //	addons       the links to the add-ons, and whether they report on events
 //	ownChanges   the responses that wait until the program has read the events of its own changes
-//	superseding  which events of a backlog are over, and only update the cache
+//	absence      which events came while the bot was away, and only update the cache
 //	requests     whether the program is making requests
 //	voiceJoins   the voice channels that the copy has joined, or has claimed from an earlier copy
 //	quietWait    a restart's wait for a quiet moment

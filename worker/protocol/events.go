@@ -54,6 +54,8 @@ type Event struct {
 	// refused means that one of the event's requests was refused because the copy stops. The event is then left to the
 	// next copy, whatever the add-on reports.
 	refused bool
+	// isQueued means that the event waits in the copy's queue, or has waited there.
+	isQueued bool
 	// isUnlisted means that the event is reported as finished although it runs, to make room: see unlistLongRuns.
 	isUnlisted bool
 
@@ -172,16 +174,16 @@ func (o *openEvents) holdThoseOfEndedStreams() {
 	}
 }
 
-// needsPing reports whether the newest event began after the ping with the number lastPing was sent. Without an add-on,
+// needsPing reports whether an event began after the ping with the number lastPing was sent. Without an add-on,
 // only the pong to a later ping can finish that event.
 func (o *openEvents) needsPing(lastPing uint64) bool {
-	return len(o.all) > 0 && o.all[len(o.all)-1].nextPing > lastPing
+	return o.anyRunning(func(e *Event) bool { return e.nextPing > lastPing })
 }
 
 // readBefore returns the positions of a connection's events that the program has read when it answers a ping.
 func (o *openEvents) readBefore(stream *Stream, ping uint64) (positions []uint64) {
 	for _, e := range o.all {
-		if e.stream == stream && e.nextPing <= ping {
+		if e.isRunning() && e.stream == stream && e.nextPing <= ping {
 			positions = append(positions, e.Pos)
 		}
 	}

@@ -1,84 +1,135 @@
 package protocol
 
-import "slices"
+import (
+	"slices"
 
-// A copy holds an event that it may yet have to run: the add-on lets the event update the library's cache, and keeps
-// the calls of its listeners. A copy holds the unfinished events of other copies, and two kinds of its own: an
-// interaction that looks too old to run, until the node knows whether another node has deferred it, and an event that
-// it leaves to an older copy.
-
-// heldOutcome is what becomes of a held event in one step.
-type heldOutcome uint8
-
-const (
-	heldStays   heldOutcome = iota // nothing is decided yet
-	heldDropped                    // the event is finished elsewhere, too old, or superseded
-	heldBegun                      // the copy runs the event now
-	heldWaits                      // the copy is to run the event, but not yet; later events wait behind it
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/worker/lookahead"
 )
 
-// settleHeldEvents drops the held events that another copy has finished, and runs those that have passed to this copy.
-// It reports whether an event that has passed to this copy can't begin yet. New events then have to wait too.
-func (d *delivery) settleHeldEvents(v *view) (waits bool) {
+// A copy holds an event that it may yet have to run, so that later events needn't wait for it. It holds the unfinished
+// events of other copies, and three kinds of its own: those in its queue (queue.go), an interaction whose deferral is
+// in doubt, and an event that it leaves to an older copy.
+//
+// The add-on lets a held event update the library's cache, and keeps the calls of its listeners. No cache needs an
+// interaction, so the node keeps that until it runs.
+
+// outcome is what becomes of an event in one step.
+type outcome uint8
+
+const (
+	eventStaysHeld outcome = iota // nothing is decided yet
+	eventDropped                  // the event is finished elsewhere, too old, or missed
+	eventBegun                    // the copy runs the event now
+	eventBlocks                   // the copy is to run the event, but not yet; later events wait behind it
+)
+
+// isKeptAtNode reports whether the program gets an event only when it runs.
+func (e *Event) isKeptAtNode() bool {
+	return e.Type == discord.EventInteractionCreate || !e.stream.withAddon
+}
+
+func (d *delivery) hold(e *Event) {
+	if e.isKeptAtNode() {
+		d.events.add(e)
+	} else {
+		d.send(e, modeHold)
+	}
+}
+
+// settleHeldEvents drops the held events that another copy has finished, and runs those whose turn has come. It reports
+// whether one of them makes new events wait.
+func (d *delivery) settleHeldEvents(v *view) (blocks bool) {
+	d.queueWaits = false
 	if !d.events.anyIsHeld() {
+		d.passed = lookahead.Newest{}
 		return false
 	}
-	toSend := map[*Stream]orders{}
-	d.events.all = slices.DeleteFunc(d.events.all, func(e *Event) (drop bool) {
+	var dropped []*Event
+	for _, e := range d.events.all {
 		if e.isRunning() || e.stream.over {
-			return false
+			continue
 		}
-		o := toSend[e.stream]
-		outcome := d.settleHeld(v, e, waits)
-		switch outcome {
-		case heldStays:
-			return false
-		case heldWaits:
-			waits = true
-			return false
-		case heldDropped:
-			o.Drop = append(o.Drop, e.Pos)
-		case heldBegun:
-			o.Run = append(o.Run, e.Pos)
+		switch d.settleHeld(v, e, blocks) {
+		case eventStaysHeld:
+		case eventBlocks:
+			blocks = true
+		case eventDropped:
+			dropped = append(dropped, e)
+		case eventBegun:
+			d.release(e)
 		}
-		toSend[e.stream] = o
-		return outcome == heldDropped
-	})
+	}
+	d.drop(dropped)
+	return blocks
+}
+
+// settleHeld decides on one held event. earlierBlocks means that an event before it has to wait.
+func (d *delivery) settleHeld(v *view, e *Event, earlierBlocks bool) outcome {
+	if v.isFinished(e.Entry) || d.copy.lingering.settleDelegated(e) || d.copy.voice.isAboutGhost(e.Entry) {
+		return eventDropped
+	}
+	if earlierBlocks || e.isDelegated() || (e.isQueued && d.queueWaits) {
+		return eventStaysHeld
+	}
+	return d.decide(v, e)
+}
+
+// decide is the one place that decides whether an unfinished event runs, and begins it.
+func (d *delivery) decide(v *view, e *Event) outcome {
+	c := d.copy
+	switch {
+	case !v.owns(e.Pos) || c.interactions.hasDeferralInDoubt(v, e.Entry):
+		return eventStaysHeld
+	case c.absence.skipIfMissed(v, e.Entry) || c.interactions.skipIfStale(v, e.Entry):
+		return eventDropped
+	case c.lingering.delegate(e):
+		return eventStaysHeld
+	case !e.isQueued && d.joinsQueue(v, e):
+		e.isQueued = true
+		d.queueWaits = true
+		d.host.stepAgain()
+		return eventStaysHeld
+	case d.begin(v, e):
+		return eventBegun
+	case e.isQueued:
+		d.queueWaits = true
+		return eventStaysHeld
+	}
+	return eventBlocks
+}
+
+// release has the program run an event that was held.
+func (d *delivery) release(e *Event) {
+	if e.isKeptAtNode() {
+		e.stream.pushEvent(d.passed.Refresh(e.Entry), modeRun)
+	} else {
+		e.stream.order(orders{Run: []uint64{e.Pos}})
+	}
+}
+
+// drop removes held events. They are ordered by position.
+func (d *delivery) drop(events []*Event) {
+	if len(events) == 0 {
+		return
+	}
+	d.reports.progressChanged = d.reports.progressChanged || d.status.hasServed
 	for _, s := range d.connections.streams {
-		if o, ok := toSend[s]; ok {
+		var o orders
+		for _, e := range events {
+			if e.stream == s && !e.isKeptAtNode() {
+				o.Drop = append(o.Drop, e.Pos)
+			}
+		}
+		if len(o.Drop) > 0 {
 			s.order(o)
 		}
 	}
-	return waits
+	d.events.all = slices.DeleteFunc(d.events.all, func(e *Event) bool {
+		isNext := len(events) > 0 && events[0] == e
+		if isNext {
+			events = events[1:]
+		}
+		return isNext
+	})
 }
-
-// settleHeld decides on one held event. earlierWaits means that an event before it has to wait.
-func (d *delivery) settleHeld(v *view, e *Event, earlierWaits bool) heldOutcome {
-	if v.isFinished(e.Entry) || d.copy.lingering.settleDelegated(e) || d.copy.voice.isAboutGhost(e.Entry) {
-		return heldDropped
-	}
-	if earlierWaits || e.isDelegated() || !v.owns(e.Pos) {
-		return heldStays
-	}
-	if d.copy.interactions.mayHaveUnseenDeferral(v, e.Entry) {
-		return heldStays
-	}
-	isSkipped, isKnown := d.copy.superseding.skipIfOver(v, e.Entry)
-	if !isKnown {
-		return heldWaits
-	}
-	if isSkipped || d.copy.interactions.skipIfStale(v, e.Entry) {
-		return heldDropped
-	}
-	if d.leavesToOlderCopy(e) {
-		return heldStays
-	}
-	if !d.begin(v, e) {
-		return heldWaits
-	}
-	return heldBegun
-}
-
-// leavesToOlderCopy reports whether an event belongs to a conversation of a replaced copy, which then runs it. That
-// happens only with an overlap: see delegation.go.
-func (d *delivery) leavesToOlderCopy(e *Event) bool { return d.copy.lingering.delegate(e) }

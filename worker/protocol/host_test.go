@@ -17,20 +17,21 @@ import (
 // rig is a host with one supervisor, whose calls all succeed at once unless a field says otherwise.
 type rig struct {
 	*Host
-	m          *fsm.Machine
-	index      uint64
-	now        Time
-	supervisor *Supervisor
-	started    []*WorkerCopy
-	stops      []Time // when the supervisor was told to stop a copy
-	stopping   fsm.UpdateCopy
-	seq        int64  // of the last event
-	began      []Time // when each event has
-	onSync     func() // applies what the host has missed; may be nil
-	skipped    int    // interactions
-	slowStarts int
-	responses  int
-	isCutOff   bool
+	m           *fsm.Machine
+	index       uint64
+	now         Time
+	supervisor  *Supervisor
+	started     []*WorkerCopy
+	stops       []Time // when the supervisor was told to stop a copy
+	stopping    fsm.UpdateCopy
+	seq         int64  // of the last event
+	began       []Time // when each event has
+	beganEvents []*fsm.Entry
+	onSync      func() // applies what the host has missed; may be nil
+	skipped     int    // interactions
+	slowStarts  int
+	responses   int
+	isCutOff    bool
 	// syncTakes is how long the host needs to apply what it has missed. endSync ends that wait, at syncEndsAt.
 	syncTakes  Time
 	syncEndsAt Time
@@ -38,6 +39,8 @@ type rig struct {
 	// commitTakes is how long a proposal needs. uncommitted are those that are on their way, the oldest first.
 	commitTakes Time
 	uncommitted []timedProposal
+	// onDefer, unless it is nil, plays Discord for a deferral, and reports whether that has responded.
+	onDefer func(token string) bool
 	// isPaused means that the supervisor's last beat wasn't fresh.
 	isPaused bool
 	// voiceRequests are those that the host itself has sent: true for one to join, false for one to leave.
@@ -142,10 +145,13 @@ func (r *rig) carryOut(action Action) {
 		r.responses++
 	case Skipped:
 		r.skipped++
+	case Defer:
+		a.End(fsm.Result{}, r.onDefer == nil || r.onDefer(a.Interaction.Token))
 	case interface{ End(fsm.Result, bool) }:
 		a.End(fsm.Result{}, true)
 	case Began:
 		r.began = append(r.began, r.now)
+		r.beganEvents = append(r.beganEvents, a.Entry)
 	case Start:
 		r.started = append(r.started, a.Copy)
 	case Send:

@@ -78,7 +78,7 @@ func (c *WorkerCopy) Begin(o Origin) {
 		c.forgetLastLogin()
 	}
 	c.cursor.set(o)
-	c.superseding.noteLogin(o.Last)
+	c.absence.noteLogin(o)
 }
 
 // forgetLastLogin resets all that refers to the events and pings of the connections before a logout.

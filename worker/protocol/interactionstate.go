@@ -33,6 +33,8 @@ type interactionRun struct {
 	answers int
 	// again means that another copy may have run the interaction before.
 	again bool
+	// isLateCommand means that the interaction is a slash command, and has waited before this run.
+	isLateCommand bool
 	// mayBeDeadMenu means that the interaction is a click that gets a notice if no listener answers it.
 	mayBeDeadMenu bool
 }

@@ -10,7 +10,7 @@ import (
 	"github.com/botnode/botnode/worker/link"
 )
 
-func TestNoEventBeginsWhileTheProgramLoads(t *testing.T) {
+func TestFullReplayWaitsWhileTheProgramLoads(t *testing.T) {
 	const timeout = 30 * time.Second
 	for name, tc := range map[string]struct {
 		timeout time.Duration
@@ -42,49 +42,7 @@ func TestNoEventBeginsWhileTheProgramLoads(t *testing.T) {
 	}
 }
 
-// The program loads for 15 s. Something is written a second after its login, and again every second.
-func TestOnlyNewChatEndsTheWaitForLoading(t *testing.T) {
-	const loadTime = 15 * time.Second
-	const command = "MESSAGE_CREATE 'content':'!help','author':{'id':'5'}"
-	const harmlessGuild = "GUILD_CREATE 'id':'1','members':[{'user':{'id':'7'},'roles':[]}]," +
-		"'roles':[{'id':'1','permissions':'2048'}]"
-	for name, tc := range map[string]struct {
-		replay string
-		before string // comes before the login
-		write  func(*rig)
-		want   time.Duration
-	}{
-		"chat":            {link.ReplayCurrent, command, writing(memberChats), time.Second + longestChatWait},
-		"with no replay":  {link.ReplayNone, command, writing(memberChats), time.Second + longestChatWait},
-		"with all events": {link.ReplayAll, command, writing(memberChats), loadTime},
-		"commands":        {link.ReplayCurrent, memberChats, writing(command), loadTime},
-		"no moderator":    {link.ReplayCurrent, harmlessGuild, writing(memberChats), loadTime},
-		"chat that Discord replays": {link.ReplayCurrent, command, func(r *rig) {
-			r.commitWith(discord.EventMessageCreate, r.now-time.Minute, `"author":{"id":"5"},`)
-		}, loadTime},
-	} {
-		r := newOutage(link.Settings{Replay: tc.replay, Pace: true, LoadTimeoutMS: 30_000})
-		r.commitAll(tc.before)
-		loggedIn := r.now
-		p := r.login(link.Message{Busy: true}, 0)
-		p.tick = 100 * ms
-		for p.pass(time.Second); r.now-loggedIn < loadTime; p.pass(time.Second) {
-			tc.write(r)
-		}
-		p.sendReady(link.Message{})
-		p.pass(5 * time.Second)
-		if waited := r.began[0] - loggedIn; waited != tc.want {
-			t.Errorf("%s: the first event has begun after %v, want %v", name, waited, tc.want)
-		}
-		if tc.want < loadTime && len(r.began) < 14 {
-			t.Errorf("%s: only %d events have begun", name, len(r.began))
-		}
-	}
-}
-
-func writing(event string) func(*rig) { return func(r *rig) { r.commitAll(event) } }
-
-func TestChatThatTheOldCopyGetsDoesNotEndTheWait(t *testing.T) {
+func TestCopyThatLoadsDoesNotReplaceAnActiveOne(t *testing.T) {
 	r := newRigWith(link.Settings{Replay: link.ReplayCurrent, LoadTimeoutMS: 30_000, Overlap: true})
 	r.connectShard()
 	old := r.login(link.Message{}, time.Minute)
@@ -93,7 +51,7 @@ func TestChatThatTheOldCopyGetsDoesNotEndTheWait(t *testing.T) {
 	p := r.login(link.Message{Busy: true}, 0)
 	p.tick = 100 * ms
 	r.commitAll(memberChats)
-	p.pass(2 * longestChatWait)
+	p.pass(10 * time.Second)
 	if p.copy.status.hasServed {
 		t.Error("the new copy serves although it hasn't loaded")
 	}

@@ -35,8 +35,9 @@ func (list *botInteractions) watchDueNotices(b *fsm.Bot) {
 // followNotice takes a notice one step further. ownChange is what this host has just made of the record, if anything.
 func (d deferrer) followNotice(in *Interaction, r deferral.Record, age time.Duration, ownChange deferral.Record) {
 	isClaimedByOther := r.NoticeStage == deferral.NoticeClaimed && ownChange.NoticeStage != deferral.NoticeClaimed
+	needsDeferral := r.Type == 0 && !r.Answered && !in.Answered() && age < answerWindow
 	switch {
-	case r.Type == 0 && !r.Answered && !in.Answered() && age < answerWindow:
+	case needsDeferral && in.Kind != origin.Modal: // a form stays open instead, with its text and Discord's error
 		d.proposeRecord(in, withDeferralForNotice(in, r))
 	case r.Type != 0 && r.Outcome == deferral.Unsent:
 		d.sendDeferral(in, age, ownChange.Rev)

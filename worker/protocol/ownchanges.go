@@ -115,7 +115,7 @@ func (o *ownChanges) pingAfterChanges(w *recentWrite) {
 // isBehind reports whether the copy's next events wait for more than a commit.
 func (o *ownChanges) isBehind(v *view) bool {
 	takesNewEvents := v.me.State == fsm.CopyActive || o.copy.lingering.isLingering()
-	return !takesNewEvents || o.copy.life.isLoading() || o.copy.delivery.pace.isCatchingUp()
+	return !takesNewEvents || o.copy.delivery.isBehind()
 }
 
 func (o *ownChanges) sendAhead(v *view, w *recentWrite) {

@@ -54,7 +54,7 @@ func (d *delivery) isDueInPace(e *Event) bool {
 	p := &d.pace
 	sentAt := millis(p.sentAt(e.Entry))
 	// A standby takes over so quickly that the events which have waited for it are still in time.
-	waitedForStart := d.status.cameBeforeTakeover(e.Pos) && !d.copy.Standby
+	waitedForStart := e.isQueued || (d.status.cameBeforeTakeover(e.Pos) && !d.copy.Standby)
 	isLate := waitedForStart || millis(d.host.at.Wall)-sentAt >= lateAfter
 	if !p.isCatchingUp() && !isLate {
 		return true
@@ -99,7 +99,7 @@ func (d *delivery) needsRealSpeed() bool {
 
 // beginPaced records that an event begins.
 func (d *delivery) beginPaced(e *Event) {
-	if d.pace.isReplaying() {
+	if d.isPaced(e) && d.pace.isReplaying() {
 		d.pace.clock.noteBegun(e.Pos, d.now())
 		e.stream.order(orders{Pace: []uint64{e.Pos}}) // the add-on is to report when the event has no work left
 	}

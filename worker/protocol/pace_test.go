@@ -144,7 +144,7 @@ func TestBacklogIsCaughtUpWith(t *testing.T) {
 // The bot gets a question every 2.5 s, and needs 6 s for each.
 func TestNewQuestionsOfAChatBotWaitBriefly(t *testing.T) {
 	const every, outage = 2500 * ms, 4 * time.Second
-	r := newOutage(link.Settings{Replay: link.ReplayCurrent, Pace: true})
+	r := newOutage(link.Settings{Replay: link.ReplayAll, Pace: true})
 	asked := []Time{r.now, r.now + every}
 	r.commitAll(memberChats)
 	r.run(every)

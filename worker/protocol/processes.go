@@ -15,8 +15,6 @@ type lifecycle struct {
 	login     login
 	probe     probe
 	verdict   verdict
-	// waitingChat is the zero value unless the program is loading.
-	waitingChat waitingChat
 	// askedToDrain means that the copy has to drain and stop, without waiting for a successor.
 	askedToDrain bool
 	// drainedAt is since when a draining copy has had no event to wait for; 0 while it has.

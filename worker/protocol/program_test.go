@@ -71,7 +71,7 @@ type program struct {
 	resetAt     Time
 	got         map[string]int // counts the events of each type
 	muted       int            // counts the events that only update the cache
-	modes       []string       // of the events, in their order
+	received    []*fsm.Entry   // the events, in their order
 	confirms    int            // counts the events whose beginning was to be reported at once
 	paced       map[uint64]bool
 	mostAtOnce  int      // of the events that have run together
@@ -97,7 +97,8 @@ func (r *rig) connect(c *WorkerCopy, work time.Duration) *program {
 	begin := &fsm.BeginCopy{ConsumerRef: c.Ref, ID: c.ID, Intents: uint64(discord.IntentGuildMessages), Now: r.wall()}
 	from := r.apply(begin).Version
 	r.m.View(func(_ uint64, s *fsm.State) {
-		c.Begin(Origin{From: from, Last: s.Bot(c.Ref.Bot).LastPos, KeyPrefix: "k"})
+		last := s.Bot(c.Ref.Bot).LastPos
+		c.Begin(Origin{From: from, GuildsAt: last, Last: last, KeyPrefix: "k"})
 	})
 	_, _ = c.AddStream(r.now, nil, Identify{Shards: 1, Passes: func(*fsm.Entry) bool { return true }})
 	return &program{
@@ -139,9 +140,8 @@ func (p *program) read() {
 		if bytes.Equal(it.Tag, mutedTag) || bytes.Equal(it.Tag, replayTag) {
 			p.muted++
 		}
-		var tag struct{ Mode string }
-		if json.Unmarshal(it.Tag, &tag) == nil {
-			p.modes = append(p.modes, tag.Mode)
+		if it.Entry != nil && it.Type != eventOrders {
+			p.received = append(p.received, it.Entry)
 		}
 		switch {
 		case it.Entry == nil:

@@ -30,13 +30,13 @@ type reports struct {
 	stateCall   *Call
 }
 
-// raiseState proposes a state for the copy, unless that state or a later one has been proposed before.
-func (r *reports) raiseState(h *Host, cmd *fsm.UpdateCopy) {
-	if cmd.State <= r.wantedState {
+// raiseState proposes a command that moves the copy to a state, unless that or a later one has been proposed before.
+func (r *reports) raiseState(h *Host, state fsm.CopyState, cmd fsm.Command) {
+	if state <= r.wantedState {
 		return
 	}
 	h.cancel(r.stateCall)
-	r.wantedState = cmd.State
+	r.wantedState = state
 	r.progressIsAwaited = true
 	r.stateCall = h.propose(cmd)
 }

@@ -27,9 +27,9 @@ func (c *copyBase) isStale(v *view, e *fsm.Entry, knownAsAnswered bool) bool {
 		return age >= millis(fsm.InteractionLife)
 	}
 	if in := c.interaction(e); in != nil {
-		// One that a node has deferred can be answered until shortly before that.
+		// One whose deferral Discord has accepted can be answered until shortly before that.
 		record := v.bot.Deferral(in.recordName)
-		if record.MayBeDeferred() {
+		if record.MayBeDeferred() && record.Outcome != deferral.Unsent {
 			return age >= deferredLife
 		}
 		if record.Outcome == deferral.Expired {
@@ -53,20 +53,19 @@ func (r *interactionRuns) isStaleForWorker(v *view, e *fsm.Entry) bool {
 	if in := r.interaction(e); in != nil {
 		answered = in.Answered() || v.bot.Deferral(in.recordName).Outcome == deferral.Preceded
 		earlier, _ := v.consumer.Opened(e.Pos)
-		if !answered && !earlier.Answered && r.status.cameBeforeTakeover(e.Pos) && r.wasReadTooLate(v, in) {
+		if !answered && !earlier.Answered && r.hasExpiredByID(v, in) {
 			return true
 		}
 	}
 	return r.isStale(v, e, answered)
 }
 
-// wasReadTooLate reports whether an interaction had expired before the cluster read it, as when Discord replays it
-// after an outage. A bot that crashes on such an interaction would crash on the next after each start, whereas under a
-// plain supervisor they end with its session.
-func (r *interactionRuns) wasReadTooLate(v *view, in *Interaction) bool {
-	readAt := time.UnixMilli(min(in.readAt, r.host.at.Wall)) // the reader's clock may be ahead of this node's
-	mayHaveBeenAccepted := v.bot.Deferral(in.recordName).Outcome.MayHaveBeenAccepted()
-	return r.host.interactionsOf(in.Bot).distance.Age(in.ID, readAt) >= answerWindow && !mayHaveBeenAccepted
+// hasExpiredByID reports whether an interaction is older than its reading shows, as when Discord replays it after an
+// outage, and has had no deferral in time.
+func (r *interactionRuns) hasExpiredByID(v *view, in *Interaction) bool {
+	distance := r.host.interactionsOf(in.Bot).distance
+	isExpired := distance.Age(in.ID, time.UnixMilli(r.host.at.Wall)) >= answerWindow
+	return isExpired && !v.bot.Deferral(in.recordName).Outcome.MayHaveBeenAccepted()
 }
 
 // skipIfStale skips an event if it is a stale interaction, and reports whether it has.
@@ -75,35 +74,25 @@ func (r *interactionRuns) skipIfStale(v *view, e *fsm.Entry) bool {
 		return false
 	}
 	r.skip(e, r.status.cameBeforeTakeover(e.Pos))
+	r.host.measure(r.Ref.Bot) // the node's clock may have been set since the last time
 	return true
 }
 
-// mayHaveUnseenDeferral reports whether an interaction looks stale, although another node may have deferred it. This
-// node may be seconds behind the log, and then has not applied the deferral's record yet. The copy holds such an event
-// until the node has applied all that was committed by the interaction's deadline. Later events don't wait for the held
-// event. If they did, a steady stream of commands could keep the copy three seconds behind for good.
-//
-// A copy without an add-on can't hold an event, so there later events do wait. They wait only for the log, and not for
-// a deadline that is still to come.
-func (r *interactionRuns) mayHaveUnseenDeferral(v *view, e *fsm.Entry) bool {
+// hasDeferralInDoubt reports whether an interaction looks stale, although Discord may have accepted a deferral for it.
+// The deferral's record may have no outcome yet. Or this node may be seconds behind the log, and not have the record,
+// so that it first has to apply all that was committed by the interaction's deadline.
+func (r *interactionRuns) hasDeferralInDoubt(v *view, e *fsm.Entry) bool {
 	in := r.interaction(e)
-	if in == nil || !v.bot.WorkerDefers() {
+	if in == nil || !v.bot.WorkerDefers() || !r.isStaleForWorker(v, e) {
 		return false
-	}
-	hasRecord := v.bot.Deferral(in.recordName).Type != 0
-	if hasRecord || !r.isStaleForWorker(v, e) {
-		return false
-	}
-	if kind, _ := in.Guess(v.bot.History(in.Command)); kind == 0 {
-		return false // no node defers an interaction of this kind
 	}
 	h := r.host
-	// lastChance is when Discord's three seconds for this interaction end, on this node's monotonic clock.
-	lastChance := h.at.Now - millis(h.at.Wall-e.At) + answerWindow
-	if !r.addons.reportEvents() {
-		lastChance -= answerWindow - staleAfter
+	age := millis(h.at.Wall - e.At)
+	if record := v.bot.Deferral(in.recordName); record.Type != 0 {
+		return record.Outcome == deferral.Unsent && age < deferredLife
 	}
-	return !h.hasAppliedAllOf(lastChance)
+	mayBeDeferred := in.Deferral(v.bot.History(in.Command)) != 0
+	return mayBeDeferred && !h.hasAppliedAllOf(h.at.Now-age+answerWindow)
 }
 
 // syncWithin bounds one attempt to catch up with the log.

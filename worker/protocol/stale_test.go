@@ -68,6 +68,10 @@ func TestCommandThatHasExpiredInAnOutageIsSkipped(t *testing.T) {
 		r.exit(r.login(link.Message{}, 0).copy)
 		r.run(time.Second)
 		r.SetDistance("default", tc.distance)
+		r.onDefer = func(token string) bool {
+			r.setOutcome(token, deferral.Expired) // only an old command's deferral is due before the login
+			return true
+		}
 		r.commitWith(discord.EventInteractionCreate, r.now-tc.age,
 			`"application_id":"7","type":2,"token":"t","data":{"name":"x"},`)
 		if tc.outcome != deferral.Unsent {

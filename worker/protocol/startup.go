@@ -33,6 +33,8 @@ type startup struct {
 	// catchUpPing is the number of the ping whose pong shows that the copy has caught up. It is sent after the events
 	// that the copy must have read before it replaces an active copy, and is 0 until then.
 	catchUpPing uint64
+	// loadedCall is the proposal of reportLoaded.
+	loadedCall *Call
 	// announcedTakeover means that the add-ons were told that the copy serves.
 	announcedTakeover bool
 	// sawPredecessorServe means that another copy served or was stopping while this one waited. What this copy's
@@ -63,6 +65,7 @@ func (s *startup) isOverdue(now Time, settings *link.Settings, hasLoggedIn bool)
 // checkStartup proposes fsm.CopyReady for a copy that can take over, and sees to a start that takes too long.
 func (l *lifecycle) checkStartup(v *view) {
 	l.noteArrivingGuilds(v)
+	l.reportLoaded(v)
 	if steps := l.startSteps(); steps > l.startup.mostSteps {
 		l.startup.mostSteps = steps
 		l.startup.beganAt = l.now()
@@ -74,11 +77,12 @@ func (l *lifecycle) checkStartup(v *view) {
 	if loggedIn && l.status.state > fsm.CopyStarting {
 		return
 	}
-	loaded := l.cursor.isFollowing() && !l.isLoading()
+	// A program that still loads gets new events, as under a plain supervisor, unless all events wait in order.
+	takesEvents := l.cursor.isFollowing() && !(l.isLoading() && l.copy.ReplaysAll())
 	// A copy that replaces an active one first has to catch up with the events, so that the takeover causes no pause.
 	mayTakeOver := !v.hasActiveCopy() || l.hasCaughtUp()
-	if l.status.state == fsm.CopyStarting && loaded && mayTakeOver {
-		l.proposeState(fsm.CopyReady)
+	if l.status.state == fsm.CopyStarting && takesEvents && mayTakeOver {
+		l.proposeReady(v)
 		return
 	}
 	if l.startup.isOverdue(l.now(), l.settings, loggedIn) {
@@ -191,8 +195,8 @@ func (l *lifecycle) explainOverdueStart() string {
 		limit, len(l.connections.streams), l.connections.expected(), cure)
 }
 
-// announceTakeover tells the add-ons, once, that the copy serves. A standby then runs its ready listeners, so events
-// wait for its loading.
+// announceTakeover tells the add-ons, once, that the copy serves. A standby then runs its ready listeners, so its
+// queue waits for its loading.
 func (l *lifecycle) announceTakeover() {
 	if l.startup.announcedTakeover {
 		return

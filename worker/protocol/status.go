@@ -15,9 +15,9 @@ type status struct {
 
 	// hasServed means that the copy is, or has been, allowed to run events. The next two fields are set from then on.
 	hasServed bool
-	// tookOverAt is when the copy began to serve.
+	// tookOverAt is when the copy began to serve, or finished loading if that was later.
 	tookOverAt Time
-	// takeoverPos is the journal's last position at that time.
+	// takeoverPos is the journal's last position when it began to serve.
 	takeoverPos uint64
 }
 
@@ -27,6 +27,9 @@ func (s *status) update(me *fsm.Copy, lastPos uint64, now Time) (tookOver bool) 
 	if me.State != s.state {
 		s.state = me.State
 		s.since = now
+	}
+	if me.IsLoading {
+		s.tookOverAt = now
 	}
 	if s.hasServed || !me.Serves() {
 		return false

@@ -159,9 +159,10 @@ func (s *Stream) repeatChangesUndoneBy(e *fsm.Entry) {
 	}
 }
 
-// pushMuted queues an event for which no listener is called, if the library's cache needs it.
+// pushMuted queues an event for which no listener is called, if the library's cache needs it. Only an add-on can
+// mute an event.
 func (s *Stream) pushMuted(e *fsm.Entry) {
-	if updatesCache(e) {
+	if s.withAddon && updatesCache(e) {
 		s.pushEvent(e, modeMute)
 	} else if s.ahead.Reach(e.Pos) { // it has been erased since
 		s.order(orders{Drop: []uint64{e.Pos}})

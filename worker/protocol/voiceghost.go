@@ -111,7 +111,7 @@ func (j *voiceJoins) joinAfterGhosts(b *fsm.Bot) {
 //
 // A departure from before the login of a copy that starts alone needs no claim, which may still be on its way.
 func (j *voiceJoins) isAboutGhost(e *fsm.Entry) bool {
-	precedesLogin := j.startsAlone() && e.Pos <= j.copy.superseding.loggedIn.pos
+	precedesLogin := j.startsAlone() && e.Pos <= j.copy.absence.login.pos
 	isEarlierDeparture := precedesLogin && e.Type == discord.EventVoiceStateUpdate && !namesChannel(e.Raw)
 	precedesClaim := e.Pos <= j.claims.joinedAfter[e.Guild]
 	return (precedesClaim || isEarlierDeparture) && isOwnVoiceEvent(e, j.supervisor.botUser)

@@ -101,12 +101,11 @@ func (j *voiceJoins) noteVoiceEvent(e *fsm.Entry) {
 	}
 }
 
-// sendAnswersAhead gives the copy Discord's answers to its requests to join while it loads or works on a backlog. Those
-// answers are at the journal's end, and the library would give up before their turn came. Earlier events of the bot's
+// sendAnswersAhead gives the copy Discord's answers to its requests to join while it is behind. Those answers are at
+// the journal's end, and the library would give up before their turn came. Earlier events of the bot's
 // own voice connection in those guilds are sent with them, so that they keep their order.
 func (j *voiceJoins) sendAnswersAhead(v *view) {
-	isBehind := j.copy.life.isLoading() || j.copy.delivery.pace.isCatchingUp()
-	if len(j.guilds) == 0 || j.cursor.takesNoMore || !isBehind || !j.addons.reportEvents() {
+	if len(j.guilds) == 0 || j.cursor.takesNoMore || !j.copy.delivery.isBehind() || !j.addons.reportEvents() {
 		return
 	}
 	for e := range v.bot.RetainedFrom(max(j.cursor.read, j.searchedTo) + 1) {

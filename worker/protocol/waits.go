@@ -24,11 +24,15 @@ func (d *delivery) findWait(v *view, e *Event, again, suspect bool) string {
 		// the events that wait at the node.
 		d.noteOverload()
 		return waitForReading
-	case d.copy.life.isLoading():
+	case e.isQueued && d.takesNoMoreCommands(v):
+		return "the next process"
+	case (e.isQueued || d.copy.ReplaysAll()) && d.copy.life.isLoading():
 		return waitForLoading
-	case !d.isDueInPace(e):
+	case e.isQueued && d.cursor.read < d.copy.absence.end.pos && !d.events.isFull():
+		return "the program to read what has changed during its absence"
+	case d.isPaced(e) && !d.isDueInPace(e):
 		return "the replay of a backlog, which `botnode config set worker_pace=false` turns off"
-	case !d.isAllowed(v, e.Pos, again || d.pace.isReplaying()):
+	case !d.isAllowed(v, e.Pos, d.isPaced(e) && (again || d.pace.isReplaying())):
 		return "the cluster to commit; its disks or its network may be slow"
 	}
 	return ""

@@ -32,7 +32,7 @@ type WorkerCopy struct {
 	addons       addons
 	delivery     delivery
 	ownChanges   ownChanges
-	superseding  superseding
+	absence      absence
 	interactions interactionRuns
 	life         lifecycle
 	voice        voiceJoins
@@ -91,7 +91,7 @@ func (h *Host) newWorker(s *Supervisor, ref fsm.ConsumerRef, id uint64, settings
 	shared := component{copyBase: &c.copyBase, copy: c, supervisor: s, settings: &c.settings, addons: &c.addons}
 	c.delivery = delivery{component: shared}
 	c.ownChanges = ownChanges{component: shared}
-	c.superseding = superseding{component: shared}
+	c.absence = absence{component: shared}
 	c.interactions = interactionRuns{component: shared}
 	c.life = lifecycle{
 		component: shared, processes: processes{state: processesStarted}, startup: startup{beganAt: h.at.Now},
@@ -152,6 +152,7 @@ func (c *WorkerCopy) serve(state *fsm.State) {
 	c.delivery.unlistLongRuns()
 	c.delivery.readPage(&v)
 	if tookOver := c.status.update(&v.me, v.bot.LastPos, c.now()); tookOver {
+		c.absence.noteTakeover(&v)
 		c.voice.sendWaitingJoins(v.bot)
 		c.continueTrial(v.bot)
 	}
@@ -160,17 +161,17 @@ func (c *WorkerCopy) serve(state *fsm.State) {
 	c.checkCanary(&v)
 	c.checkHandover(&v)
 	c.followOverlapSetting()
-	c.life.checkLoading(&v)
+	c.life.checkLoading()
 	c.autoRestart.check(&v)
 	c.checkQuietWait(&v)
 	c.delivery.followAllow(&v)
-	c.superseding.noteAbsence(&v)
+	c.absence.observe(&v)
 	more := false
 	if !c.life.login.hasUnexplainedClose() {
 		more = c.follow(&v)
 	}
 	c.ownChanges.step(&v)
-	c.superseding.reportCount(&v)
+	c.absence.reportCount(&v)
 	c.delivery.lowerUnusedAllowance(&v)
 	c.interactions.awaited.committedSeq = v.me.Awaited().Seq
 	c.interactions.updateAwaited()

@@ -89,18 +89,20 @@ const (
 	BotStopped Reason = "bot_stopped"
 )
 
-// The reasons for which an event that has waited for a worker only updates its cache. Package worker/lookahead explains
-// them.
+// The reasons for which an event only updates a worker's cache.
 const (
-	Undone    Reason = "undone"
+	Away   Reason = "away"   // it came while the bot was away
+	Undone Reason = "undone" // what it is about was gone by its turn
+
+	// Stored stories may have these reasons too.
 	Replaced  Reason = "replaced"
 	NewerChat Reason = "newer_chat"
 	ReplayOff Reason = "replay_off"
 )
 
-// IsSuperseded reports whether the reason is one of those four.
+// IsSuperseded reports whether the reason is one of those.
 func (r Reason) IsSuperseded() bool {
-	return r == Undone || r == Replaced || r == NewerChat || r == ReplayOff
+	return r == Away || r == Undone || r == Replaced || r == NewerChat || r == ReplayOff
 }
 
 // Run is one attempt of one handler, or one delivery to a worker.

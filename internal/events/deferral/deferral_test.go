@@ -48,33 +48,24 @@ func click(id, label string) string {
 		id, label)
 }
 
-func TestGuess(t *testing.T) {
-	type answer struct {
-		kind    int
-		private bool
-	}
+func TestDeferral(t *testing.T) {
+	const storedAnswers = 3 // the bits that have no meaning
 	for _, c := range []struct {
 		raw     string
-		earlier []answer
-		want    answer
+		history History
+		want    uint8
 	}{
-		{command, nil, answer{Deferred, true}},
-		{command, []answer{{Message, false}, {Deferred, false}}, answer{Deferred, false}},
-		{command, []answer{{Deferred, true}, {Message, false}}, answer{Deferred, true}},
-		{command, []answer{{Modal, false}, {Message, false}}, answer{}},
-		{command, []answer{{12, false}}, answer{}},
-		{form, []answer{{DeferredUpdate, false}}, answer{Deferred, true}},
-		{click("a", "A"), []answer{{Message, true}}, answer{DeferredUpdate, false}},
-		{click("a", "A"), []answer{{Modal, false}}, answer{}},
-		{`{"id":"5","type":4,"data":{"name":"x"}}`, nil, answer{}},
-		{`{"id":"5","type":77}`, nil, answer{}},
+		{command, 0, Deferred},
+		{command, storedAnswers, Deferred},
+		{command, storedAnswers | OpenedModal, 0},
+		{form, 0, Deferred},
+		{click("a", "A"), 0, DeferredUpdate},
+		{click("a", "A"), OpenedModal, 0},
+		{`{"id":"5","type":4,"data":{"name":"x"}}`, 0, 0},
+		{`{"id":"5","type":77}`, 0, 0},
 	} {
-		in, h := Parse([]byte(c.raw)), History(0)
-		for _, a := range c.earlier {
-			h |= in.Learn(a.kind, a.private)
-		}
-		if kind, private := in.Guess(h); (answer{int(kind), private}) != c.want {
-			t.Errorf("%s after %v: %d, private: %t", c.raw, c.earlier, kind, private)
+		if in := Parse([]byte(c.raw)); in.Deferral(c.history) != c.want {
+			t.Errorf("%s with the history %d: %d, want %d", c.raw, c.history, in.Deferral(c.history), c.want)
 		}
 	}
 }
@@ -109,9 +100,6 @@ func FuzzParse(f *testing.F) {
 		clear(raw)
 		if in != Parse([]byte(text)) {
 			t.Error("the result shares memory with the payload")
-		}
-		if kind, private := in.Guess(0); kind == Deferred && !private {
-			t.Error("a public deferral without a history")
 		}
 		if Private([]byte(text)) && new(Interaction).Fills([]byte(text), false) {
 			t.Error("a private message fills a public deferral")

@@ -78,39 +78,19 @@ func label(parent gjson.Result, customID string) string {
 	return ""
 }
 
-// History is the set of ways in which a bot has answered a command so far. Guess chooses a deferral by it.
+// History is what a bot's answers to a command have shown. Its two lowest bits are stored, and have no meaning.
 type History uint8
 
-// The members of a History.
-const (
-	AnsweredPublicly History = 1 << iota
-	AnsweredPrivately
-	// OpenedModal stands for any answer that can't follow a deferral.
-	OpenedModal
-)
+// OpenedModal stands for any answer that can't follow a deferral.
+const OpenedModal History = 1 << 2
 
-// Learn returns what a first answer of the type answer adds to the history of the interaction's command.
-func (in *Interaction) Learn(answer int, private bool) History {
-	switch {
-	case answer >= Modal:
-		return OpenedModal
-	case in.Source != 0, answer != Message && answer != Deferred:
-		return 0
-	case private:
-		return AnsweredPrivately
-	}
-	return AnsweredPublicly
-}
-
-// Guess returns the type and the visibility of the deferral that probably suits the bot's answer. The type is 0 if the
-// interaction must not be deferred. A public deferral shows the channel who has run which command, so a deferral is
-// private unless the command has always answered publicly.
-func (in *Interaction) Guess(h History) (answer uint8, private bool) {
+// Deferral returns the type of the deferral that suits the interaction, or 0 if it must not be deferred.
+func (in *Interaction) Deferral(h History) uint8 {
 	switch {
 	case h&OpenedModal != 0, in.Kind == origin.Autocomplete, in.Kind == "":
-		return 0, false
+		return 0
 	case in.Source != 0:
-		return DeferredUpdate, false
+		return DeferredUpdate
 	}
-	return Deferred, h != AnsweredPublicly
+	return Deferred
 }

@@ -207,9 +207,9 @@ func (g *Guesser) seeMessage(e *Event) Level {
 		const lower = 'a' - 'A'
 		m.start = &g.starts[hash(uint64(first[1]|lower)<<8|uint64(first[2]|lower))%len(g.starts)]
 		untried := !g.answered || m.start.seen < 8
-		mayBeNewCommand := untried && IsCommandPrefix(first[1])
+		mayBeNewCommand := untried && isCommandPrefix(first[1])
 		m.expected = m.start.oneIn(4) || g.all.oneIn(2) || mayBeNewCommand
-		if IsCommandPrefix(first[1]) { // the bot may answer such a command slowly, or in another channel
+		if isCommandPrefix(first[1]) { // the bot may answer such a command slowly, or in another channel
 			unexpected = Soon
 		}
 		m.start.see()
@@ -224,8 +224,8 @@ func (g *Guesser) seeMessage(e *Event) Level {
 	return nowIf(m.expected, unexpected)
 }
 
-// IsCommandPrefix reports whether commands usually begin with a character.
-func IsCommandPrefix(c byte) bool { return bytes.IndexByte([]byte("!?$%&+-.,;=~"), c) >= 0 }
+// isCommandPrefix reports whether commands usually begin with a character.
+func isCommandPrefix(c byte) bool { return bytes.IndexByte([]byte("!?$%&+-.,;=~"), c) >= 0 }
 
 // seeAnswer notes that the event e answers a recent message, and returns that message's author, or 0 if there is no
 // such message. id is the message's id. If id is 0, the answer is credited to the channel's newest message for which an

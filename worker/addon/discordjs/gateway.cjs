@@ -111,7 +111,6 @@ class Feed {
    * @param {() => void} dispatch
    */
   #run(position, key, dispatch) {
-    this.readiness.hasRunEvent = true;
     if (this.#confirm.delete(position)) link.send({ op: 'began', event: position });
     const event = new RunningEvent(position, key);
     if (this.#pace.delete(position)) event.run(() => runPaced(event, position, dispatch), this.#timeoutMs);

@@ -22,7 +22,6 @@ const LOGIN_MS = 60_000;
 
 /** What the log says of each way in which the wait can end before the program has loaded. */
 const EARLY_ENDS = {
-  byNode: "it hasn't finished, and new chat or a voice join has ended the wait",
   timeout: "it hasn't finished, and the setting worker_load_timeout has ended the wait",
   patience: "it hasn't finished, and the limit of 5 s for work that no ready listener awaits has ended the wait",
   // Work that keeps sleeping may be a periodic job.
@@ -188,20 +187,18 @@ function joinStart(code) {
  * @param {object} options
  * @param {number} options.timeoutMs
  * @param {() => boolean} options.isListening reports whether a ready listener hasn't returned
- * @param {() => boolean} options.isGivenUp reports whether the node has ceased to wait
  * @param {() => void} options.onBusy is called first, unless the program has loaded already
  * @param {(reasons: Map<string, number>, earlyEnd: string) => void} loaded gets the milliseconds for each reason, and
  *   one of EARLY_ENDS or ''
  */
-function whenLoaded({ timeoutMs, isListening, isGivenUp, onBusy }, loaded) {
+function whenLoaded({ timeoutMs, isListening, onBusy }, loaded) {
   const awaited = (start ??= new Start());
   const deadline = performance.now() + timeoutMs;
   const wait = new Wait();
   awaited.waiters++;
   const check = (first = false) => {
     const isLoading = wait.goesOn(awaited, isListening());
-    const hasTimeLeft = performance.now() < deadline;
-    if (isLoading && hasTimeLeft && !isGivenUp()) {
+    if (isLoading && performance.now() < deadline) {
       if (first) onBusy();
       // Timers run before input is read. After a blocked event loop, a check in the timer itself would mistake the
       // unread input for silence. setImmediate runs after the input.
@@ -210,8 +207,7 @@ function whenLoaded({ timeoutMs, isListening, isGivenUp, onBusy }, loaded) {
     }
     awaited.waiters--;
     awaited.stopUnlessAwaited();
-    if (isLoading) loaded(wait.reasons, hasTimeLeft ? EARLY_ENDS.byNode : EARLY_ENDS.timeout);
-    else loaded(wait.reasons, wait.earlyEnd);
+    loaded(wait.reasons, isLoading ? EARLY_ENDS.timeout : wait.earlyEnd);
   };
   outsideWork(() => setImmediate(check, true));
 }

@@ -55,8 +55,6 @@ function logWait(reasons, earlyEnd) {
 
 /** The start of one client. */
 class Readiness {
-  /** The node has sent an event to run since the last login or take-over. */
-  hasRunEvent = false;
   #client;
   #timeoutMs;
   /** The owner hasn't switched the wait for the program's loading off. */
@@ -103,7 +101,6 @@ class Readiness {
     const calls = this.#putOff;
     this.#putOff = undefined;
     if (!calls) return;
-    this.hasRunEvent = false;
     stopWatchingDatabases();
     this.#callListeners(calls);
     // If the node has been told that this is a standby, it knows that the loading comes now, and only needs to hear of
@@ -114,7 +111,6 @@ class Readiness {
   /** Is called when the program has destroyed the client, which may then log in again. */
   loggedOut() {
     this.#logouts++;
-    this.hasRunEvent = false;
     // discord.js emits `ready` only after its first login, so later logins are noticed by `shardReady`.
     this.#client.on('shardReady', (/** @type {number} */ id) => this.#reportLoading([id]));
   }
@@ -184,7 +180,6 @@ class Readiness {
     const options = {
       timeoutMs: this.#timeoutMs,
       isListening: () => Boolean(this.#listeners?.isRunning),
-      isGivenUp: () => this.#eventsWait && this.hasRunEvent,
       onBusy: () => logouts === this.#logouts && onBusy(),
     };
     whenLoaded(options, (reasons, earlyEnd) => {

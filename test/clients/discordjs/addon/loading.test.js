@@ -331,12 +331,11 @@ test('the bound ends a load that never does', async (t) => {
   assert.deepEqual(readies(node).map((m) => m.busy), [true, false]);
 });
 
-test('the log says that the node has ended the wait', async (t) => {
-  const node = await run(t, `ready(async () => { await sleep(1500); console.log('slept'); await load(600_000); })`);
-  await node.printed('slept');
+test('an event that runs meanwhile does not end the load', async (t) => {
+  const node = await run(t, 'ready(() => load(600_000))', { load_timeout_ms: 1500 });
+  await node.until(() => readies(node).length > 0);
   node.event('run', 2, 'MESSAGE_CREATE', message(2, ''));
-  const log = await node.until(() => node.lines.find((line) => line.startsWith('botnode: events waited')));
-  assert.match(log, /new chat or a voice join has ended the wait$/);
+  assert.match(await logOfWait(node), /the setting worker_load_timeout has ended the wait$/);
 });
 
 for (const code of ['ready(() => { load(1000); })', 'loaded()']) {

@@ -96,13 +96,11 @@ class Tracker:
         self._report_due = False
         self._expiry_due = False
         self._uses_keys = False
-        self.has_run_event = False  # since the library was last ready
         self.stopped = False  # the client is closed, and stays so until it logs in again
 
     def start(self, event: Event) -> None:
         """Lets an event run."""
         event.mode = RUN
-        self.has_run_event = True
         self._set_deadline(event)
         if self._link.begun:
             try:

@@ -1,6 +1,6 @@
 """Tracks the work that the program begins at its start, and says whether any of it is left.
 
-The botnode node sends no events until the program has loaded, since they would meet a bot that isn't ready. What a
+The botnode node holds commands back until the program has loaded, since they would meet a bot that isn't ready. What a
 listener awaits counts up to the load timeout, and all else for PATIENCE after that.
 """
 

@@ -37,7 +37,6 @@ LISTENER_TIMEOUT = 10.0
 LISTENER_POLL = 0.05
 
 # What the log says of each way in which the wait can end before the program has loaded.
-_BY_NODE = "it hasn't finished, and new chat or a voice join has ended the wait"
 _BY_TIMEOUT = "it hasn't finished, and the setting worker_load_timeout has ended the wait"
 _BY_PATIENCE = "it hasn't finished, and the limit of 5 s for work that no ready listener awaits has ended the wait"
 # Work that keeps sleeping may be a periodic job.
@@ -72,7 +71,6 @@ class Ready:
     def report(self) -> None:
         """Is called when the library is ready, and again when a standby has made the calls that it had put off."""
         self.cancel()
-        self._tracker.has_run_event = False
         self._reporting = asyncio.create_task(self._report(self._client()))
 
     def cancel(self) -> None:
@@ -103,7 +101,7 @@ class Ready:
         reasons: dict[str, float] = {}  # how long the wait has lasted for each
         quiet_turns = 0
         await sleep(0)  # most listeners end in their first step
-        while (quiet_turns < QUIET_TURNS) and (time.monotonic() < deadline) and not self._is_given_up():
+        while (quiet_turns < QUIET_TURNS) and (time.monotonic() < deadline):
             began = time.monotonic()
             cpu_before = time.thread_time()
             reason = loading.waits_for(client)
@@ -119,17 +117,13 @@ class Ready:
             reasons[reason] = reasons.get(reason, 0) + time.monotonic() - began
         early_end = ""
         if quiet_turns < QUIET_TURNS:
-            early_end = _BY_NODE if time.monotonic() < deadline else _BY_TIMEOUT
+            early_end = _BY_TIMEOUT
         elif loading.has_lost_patience:
             early_end = _BY_PATIENCE
         elif loading.sleeps_too_long():
             early_end = _BY_SLEEPS
         if self._link.load_timeout:
             _log_wait(reasons, early_end)
-
-    def _is_given_up(self) -> bool:
-        """Reports whether the node has ceased to wait for the loading."""
-        return bool(self._link.load_timeout) and self._tracker.has_run_event
 
     def _send(self, **state: bool) -> None:
         if not self._tracker.stopped:

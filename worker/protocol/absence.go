@@ -1,0 +1,175 @@
+package protocol
+
+import (
+	"cmp"
+	"strings"
+	"time"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/events/deferral"
+	"github.com/botnode/botnode/worker/link"
+	"github.com/botnode/botnode/worker/lookahead"
+)
+
+// A bot assumes that an event has just happened, and a user repeats what shows no reaction. So the events of the bot's
+// absence only update its cache, as if it had logged in at Discord under a plain supervisor. The exceptions are the
+// interactions whose users still wait, and payments. docs/design/late-events.md has the reasons.
+
+const (
+	// longestShortPause is how long a node may pause a copy without that being an absence.
+	longestShortPause = 5 * time.Second
+	// longestTakeover is how old an event may be for a copy to take it over from the one beside which it has waited.
+	longestTakeover = time.Second
+	// resumeTime is for how long after the bot's return Discord may still replay what it has sent during its absence.
+	resumeTime = time.Minute
+	// clockError is by how much a node's clock may be wrong unnoticed: see deferral.Distance.
+	clockError = time.Second
+)
+
+// journalPoint is the journal's last position at a time, in Unix milliseconds.
+type journalPoint struct {
+	pos  uint64
+	wall int64
+}
+
+// absence decides which of a copy's own events call no listener, because they came while the bot was away.
+type absence struct {
+	component
+	// login is the program's login, and end the end of the bot's last absence.
+	login, end journalPoint
+	// guildsAt is Origin.GuildsAt.
+	guildsAt uint64
+	// freshAt is the time of the last step in which the copy wasn't paused, and isPaused says whether it is now.
+	freshAt  int64
+	isPaused bool
+	// rerunUpTo is offerer.rerunUpTo as the copy's predecessor has left it.
+	rerunUpTo uint64
+	// count is how many events the copy hasn't run, and countCall the last proposal of that number.
+	count     uint64
+	countCall *Call
+}
+
+// ReplaysAll reports whether the program gets the events of its absences, all of them in their order.
+func (c *WorkerCopy) ReplaysAll() bool { return replaysAll(c.settings.Replay) }
+
+func replaysAll(replay string) bool { return replay != link.ReplayCurrent && replay != link.ReplayNone }
+
+// replayOf returns the setting worker_replay of a bot, whose worker may run at another node.
+func (h *Host) replayOf(b *fsm.Bot) string {
+	for _, s := range h.supervisors {
+		if s.ref.Bot == b.Name {
+			return s.settings.Replay
+		}
+	}
+	return cmp.Or(b.Config.WorkerSettings[link.KeyReplay], link.ReplayCurrent)
+}
+
+// noteLogin is called at the program's first IDENTIFY.
+func (a *absence) noteLogin(o Origin) {
+	a.login = journalPoint{o.Last, a.host.at.Wall}
+	a.end = a.login
+	a.guildsAt = o.GuildsAt
+	a.freshAt = a.login.wall
+	a.host.emit(Measure{a.Ref.Bot})
+}
+
+// noteTakeover is called when the copy begins to serve. A standby has logged in long before, but the bot was away if
+// its predecessor has left older events.
+func (a *absence) noteTakeover(v *view) {
+	if !a.copy.life.startup.sawPredecessorServe {
+		return
+	}
+	a.end.wall = a.host.at.Wall
+	for e := range v.bot.RetainedFrom(max(a.end.pos, v.consumer.Watermark()) + 1) {
+		if millis(a.end.wall-e.At) <= longestTakeover {
+			return
+		}
+		a.end.pos = e.Pos
+	}
+}
+
+// observe is called in each step, before the copy takes events.
+func (a *absence) observe(v *view) {
+	if o := a.supervisor.offererOf(cmp.Or(a.copy.family.parent, a.copy).Ref); o != nil && !a.status.hasServed {
+		a.rerunUpTo = o.rerunUpTo
+	}
+	now := journalPoint{v.bot.LastPos, a.host.at.Wall}
+	wasPaused := a.isPaused
+	a.isPaused = !a.supervisor.isFresh(a.host.at)
+	if (a.isPaused || wasPaused) && millis(now.wall-a.freshAt) > longestShortPause {
+		a.end = now
+	}
+	if !a.isPaused {
+		a.freshAt = now.wall
+	}
+}
+
+// has reports whether an event is from an absence that the program isn't to get whole.
+func (a *absence) has(e *fsm.Entry) bool { return !a.copy.ReplaysAll() && a.precedes(e, a.end) }
+
+// precedes reports whether an event was in the journal at a point, or had been sent by then and was delayed on its way.
+func (a *absence) precedes(e *fsm.Entry, p journalPoint) bool {
+	if e.Pos <= p.pos {
+		return true
+	}
+	if millis(e.At-p.wall) >= resumeTime {
+		return false
+	}
+	sentAt := a.copy.delivery.pace.sentAt(e)
+	if list := a.host.interactionsOf(a.Ref.Bot); list != nil {
+		sentAt += max(list.distance.ClockLead, 0).Milliseconds() // in doubt, an event counts as new
+	}
+	// An event that was read in time only looks old if its reader's clock is behind.
+	return millis(e.At-sentAt) >= lateAfter && millis(p.wall-sentAt) > clockError
+}
+
+// skipIfMissed reports whether no listener is to be called for an event, and then counts it.
+func (a *absence) skipIfMissed(v *view, e *fsm.Entry) bool {
+	isMissed := a.has(e) && !a.runsLate(v, e)
+	isUndone := !a.copy.ReplaysAll() && a.copy.delivery.passed.HasUndone(e)
+	if isMissed || isUndone {
+		a.count++
+		a.reports.progressChanged = true
+		a.host.emit(Missed{Copy: a.ID, Entry: e, IsUndone: !isMissed})
+	}
+	return isMissed || isUndone
+}
+
+// runsLate reports whether an event of an absence runs all the same. An interaction may still be too old for that.
+func (a *absence) runsLate(v *view, e *fsm.Entry) bool {
+	if a.isRerun(v, e) || a.cannotWait(e) {
+		return true
+	}
+	if a.settings.Replay == link.ReplayNone && a.precedes(e, a.login) {
+		return false
+	}
+	if in := a.interaction(e); in != nil { // the user of a click that was deferred sees nothing, and clicks again
+		return v.bot.Deferral(in.recordName).Type != deferral.DeferredUpdate
+	}
+	return e.Type == discord.EventInteractionCreate || isPayment(e)
+}
+
+func isPayment(e *fsm.Entry) bool {
+	return strings.HasPrefix(e.Type, "ENTITLEMENT_") || strings.HasPrefix(e.Type, "SUBSCRIPTION_")
+}
+
+// isRerun reports whether an earlier copy may have begun an event, and is known to have had reruns.
+func (a *absence) isRerun(v *view, e *fsm.Entry) bool {
+	earlier, isOpen := v.consumer.Opened(e.Pos)
+	return e.Pos <= a.rerunUpTo || earlier.Deaths > 0 || (isOpen && !a.copy.runsEventsOnce())
+}
+
+// cannotWait reports whether the library needs an event in its turn, and can only get it by running it.
+func (a *absence) cannotWait(e *fsm.Entry) bool {
+	cacheNeedsRun := !a.addons.reportEvents() && lookahead.ChangesGuild(e.Type) && e.Pos > a.guildsAt
+	isForVoiceClient := isOwnVoiceEvent(e, a.supervisor.botUser) && a.copy.voice.isIn(e.Guild, a.now())
+	return cacheNeedsRun || isForVoiceClient
+}
+
+// reportCount keeps the status's number up to date, if the cluster's rules have it.
+func (a *absence) reportCount(v *view) {
+	if a.host.committed(a.countCall) && a.count > v.me.Superseded && v.state.Allows(fsm.KindCountSuperseded) {
+		a.countCall = a.host.propose(&fsm.CountSuperseded{ConsumerRef: a.Ref, ID: a.ID, Total: a.count})
+	}
+}

@@ -1,0 +1,83 @@
+package protocol
+
+import (
+	"slices"
+
+	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/events/origin"
+	"github.com/botnode/botnode/worker/link"
+)
+
+// A copy's queue has the events that can wait without harm: the slash commands, which show "thinking" meanwhile, and
+// the few others that run after an absence. They are held (held.go), so all later events pass them. They begin in their
+// order and in the pace, when the program has loaded. With link.ReplayAll there is no queue, and all events wait in the
+// journal's order.
+
+// joinsQueue reports whether an event that the copy is to run has to wait for its turn in the queue.
+func (d *delivery) joinsQueue(v *view, e *Event) bool {
+	if d.copy.ReplaysAll() {
+		return false
+	}
+	absence := &d.copy.absence
+	in := d.interaction(e.Entry)
+	if in == nil {
+		return absence.has(e.Entry) && !absence.cannotWait(e.Entry)
+	}
+	showsThinking := in.Kind == origin.Command && in.Deferral(v.bot.History(in.Command)) != 0 && v.bot.WorkerDefers()
+	if !showsThinking && !v.bot.Deferral(in.recordName).Outcome.MayHaveBeenAccepted() {
+		return false
+	}
+	isLeftToSuccessor := d.takesNoMoreCommands(v) && d.settings.Replay != link.ReplayNone
+	return absence.has(e.Entry) || d.copy.life.isLoading() || isLeftToSuccessor || d.hasQueuedCommandOf(in.User, e.Pos)
+}
+
+// takesNoMoreCommands reports whether the copy has to end before its successor serves, and is about to.
+func (d *delivery) takesNoMoreCommands(v *view) bool {
+	return v.me.DrainLimit == fsm.NoDrainLimit && !d.copy.life.servesOn()
+}
+
+func (d *delivery) hasQueuedCommandOf(user discord.Snowflake, before uint64) bool {
+	return d.events.anyIsHeld() && slices.ContainsFunc(d.events.all, func(e *Event) bool {
+		if !e.isQueued || e.isRunning() || e.Pos >= before {
+			return false
+		}
+		in := d.interaction(e.Entry)
+		return in != nil && in.User == user
+	})
+}
+
+// isPaced reports whether an event is kept apart from the ones before it, if it is late.
+func (d *delivery) isPaced(e *Event) bool {
+	// A full queue would hold up all later events.
+	return d.copy.ReplaysAll() || (e.isQueued && !d.events.isFull())
+}
+
+// isBehind reports whether the newest events of the journal wait for older ones.
+func (d *delivery) isBehind() bool {
+	waitsInOrder := d.copy.ReplaysAll() && (d.copy.life.isLoading() || d.pace.isCatchingUp())
+	return waitsInOrder || d.pace.isOverloaded()
+}
+
+// ListsBefore returns the id of the slash command for which the program lists a channel's messages, if that command has
+// waited. Its user hasn't meant the messages that were written since. e is the request's event, and may be nil.
+func (c *WorkerCopy) ListsBefore(e *Event, channel discord.Snowflake) discord.Snowflake {
+	isLate := func(in *Interaction) bool { return in != nil && in.run.isLateCommand && channel < in.ID }
+	if e != nil {
+		if isLate(e.interaction) && !e.isFinal() { // after a wait for a user, the listener acts on a newer wish
+			return e.interaction.ID
+		}
+		return 0
+	}
+	// A program without an add-on names no event, and nor does work that no listener has awaited.
+	for _, in := range slices.Backward(c.interactions.awaited.all) {
+		if in.Channel != channel || c.now()-in.run.beganAt >= longestWork {
+			continue
+		}
+		if isLate(in.Interaction) {
+			return in.ID
+		}
+		break
+	}
+	return 0
+}
