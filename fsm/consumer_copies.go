@@ -311,7 +311,7 @@ func (c *UpdateCopy) apply(s *State) Result {
 			cp.Pinned = cp.Pinned && !cp.IsManager // a script may have logged in before the manager
 		case c.State == CopyDraining && cp.State == CopyActive:
 			cp.State = CopyDraining
-			cp.DrainLimit = b.LastPos
+			cp.DrainLimit = s.limitWithoutSuccessor(b, consumer)
 		case c.State == CopyStopping || c.State == CopyGone:
 			c.stop(s, b, consumer, cp)
 		default:

@@ -229,6 +229,7 @@ func (x reconciler) replace(active *Copy) {
 	case offer == nil:
 		if active != nil && active.Leaving {
 			x.drain(active)
+			active.DrainLimit = x.s.limitWithoutSuccessor(x.b, x.Consumer)
 		}
 	case offer.IsPaused: // its supervisor is about to repeat it
 	case nil != x.find(func(cp *Copy) bool { return x.writesElsewhere(cp, offer) }):
@@ -296,6 +297,15 @@ func (x reconciler) endFirst(active *Copy) {
 	if active != nil && x.s.hasRules(rulesHazards) {
 		active.DrainLimit = NoDrainLimit
 	}
+}
+
+// limitWithoutSuccessor returns the drain limit of a copy that ends although no successor is in sight. A worker's next
+// copy wouldn't run the events that come meanwhile.
+func (s *State) limitWithoutSuccessor(b *Bot, c *Consumer) uint64 {
+	if IsOfWorker(c.Name) && s.hasRules(rulesDrainsOn) {
+		return NoDrainLimit
+	}
+	return b.LastPos
 }
 
 // drain makes the active copy, if there is one, drain: the copy finishes the events that the journal has by now.

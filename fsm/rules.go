@@ -260,6 +260,8 @@ const (
 	rulesRepair      = 12 // a successor's guilds repair the cache, and the numbers of members are renewed
 
 	rulesLoading = 13 // a worker's copy that is still loading may be active, and its start isn't over yet
+
+	rulesDrainsOn = 13 // a worker's copy that a signal stops, and that has no successor, runs new events until it ends
 )
 
 // OldestHeldRules are the oldest rules at which an operator can keep a cluster with --hold-rules. Under these rules and

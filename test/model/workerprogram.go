@@ -266,7 +266,7 @@ func (p *program) request(pos uint64) {
 	}
 	h := p.h
 	e, err := p.copy.Admit(pos)
-	defer p.copy.EndRequest(h.local())
+	defer p.copy.EndRequest(e, h.local())
 	if at := h.moment(); err == nil {
 		h.view(func(s *fsm.State, _ *fsm.Bot) { err = p.copy.Gate(at, s, e, false) })
 	}

@@ -35,7 +35,7 @@ func TestNoWorseThanAPlainSupervisor(t *testing.T) {
 	useRateLimits(t)
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		t.Parallel()
-		for _, k := range botKinds {
+		for _, k := range slices.Concat(botKinds, drainKinds) {
 			line := strings.Join(withProgram(command, cmp.Or(k.program, "kinds")), " ")
 			for i, how := range k.stops {
 				if !testing.Short() || i == 0 && !k.long {

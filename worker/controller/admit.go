@@ -50,9 +50,9 @@ func (x *request) admit(r Request) (err error) {
 }
 
 // endRequest tells the protocol that a request which admit has announced is over.
-func (c *Copy) endRequest() {
-	h := c.host
-	h.locked(func() { c.worker.EndRequest(time.Since(h.timeZero)) })
+func (x *request) endRequest() {
+	h := x.host
+	h.locked(func() { x.copy.worker.EndRequest(x.event, time.Since(h.timeZero)) })
 }
 
 // detachFromCopy ends what admit has set up: a stop of the copy no longer cancels the request. The caller can then

@@ -54,7 +54,7 @@ func (h *Host) Send(r Request) (res *http.Response, err error) {
 
 		// 3. Admit the request, unless its copy is stopping. From here on, x.transport is a copyTransport.
 		err = x.admit(r)
-		defer x.copy.endRequest()
+		defer x.endRequest()
 		x.listAsOfCommand()
 
 		// 4. Before a write, commit the files that the worker has written.

@@ -96,8 +96,8 @@ const (
 	OpBackground = "background"
 	// OpBegan says that the listeners of Event are about to be called. It is sent only if the node has asked for it.
 	OpBegan = "began"
-	// OpFinal says that Event must not run again after a crash, because it has begun to wait for a user, or is ending
-	// the process.
+	// OpFinal says that Event must not run again after a crash, because it has begun a conversation with a user,
+	// or is ending the process. It is sent again whenever Works changes.
 	OpFinal = "final"
 	// OpKeyed says that a listener has asked for its event's key. It is sent once, before the listener gets the key.
 	OpKeyed = "keyed"
@@ -110,8 +110,8 @@ const (
 	// OpIdle says that Events have no work left, not even work that their listeners haven't awaited. It is sent without
 	// delay, and only if the node has asked for it.
 	OpIdle = "idle"
-	// OpUsed says that the program has begun to wait for a user, or has got a user's answer. It is sent at most once
-	// a second.
+	// OpUsed says that the program has begun to wait for a user, or has got a user's answer. A collector that no
+	// listener awaits counts only if it outlasts its event. OpUsed is sent at most once a second.
 	OpUsed = "used"
 	// OpFinding says that the program keeps state which a second process wouldn't share. It is sent once for each Kind.
 	OpFinding = "finding"
@@ -143,6 +143,15 @@ const (
 	// OpOpen is the add-on's answer to OpLinger: Waits and Timers count what is still open. It is sent again whenever
 	// they change, and then before any OpDone.
 	OpOpen = "open"
+)
+
+// The values of Message.Op for the timers that events have set, such as one that deletes a closed ticket.
+const (
+	// OpDrain, from the node, says that the process is about to be stopped. Only an add-on with TellsTimers gets it.
+	OpDrain = "drain"
+	// OpTimers is the add-on's answer, which it repeats ten times a second. DueInMS is when the last of the timers is
+	// due that finished events have left behind, or 0. Only the program's own timers count, and only within 10 s.
+	OpTimers = "timers"
 )
 
 // BeatMS is the interval of OpBeat, in milliseconds.
@@ -182,6 +191,8 @@ type Message struct {
 	Data      []byte `json:"data,omitempty"`
 	// Exits, in final, means that the event ends the process with an error.
 	Exits bool `json:"exits,omitempty"`
+	// Works, in final, means that no listener awaits the user: one works beside a collector, or has its answer.
+	Works bool `json:"works,omitempty"`
 	// Why is a text for people. In stop it is the reason, if the stop wasn't planned. In ended it says how the copy has
 	// ended, such as "exit status 1". In error, caught and final it is the error, and in hazard the job or the
 	// port.
@@ -226,6 +237,9 @@ type Message struct {
 	// Confirms, in an add-on's hello, means that the add-on can send OpBegan and OpQuit. The add-on of an older
 	// `botnode run` can't.
 	Confirms bool `json:"confirms,omitempty"`
+	// TellsTimers, in an add-on's hello, means that the add-on answers OpDrain. DueInMS belongs to that answer.
+	TellsTimers bool  `json:"tells_timers,omitempty"`
+	DueInMS     int64 `json:"due_in_ms,omitempty"`
 	// Notes, in an add-on's hello, means that the add-on understands OpNote. Path belongs to that op.
 	Notes bool   `json:"notes,omitempty"`
 	Path  string `json:"path,omitempty"`

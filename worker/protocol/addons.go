@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"slices"
+	"time"
 
 	"github.com/botnode/botnode/worker/link"
 )
@@ -51,6 +52,9 @@ type addonLink struct {
 	unansweredPauses int
 	// conversations is what the process has last reported as open while it lingers; nil before its first report.
 	conversations *openConversations
+	// tellsTimers means that the add-on answers link.OpDrain. timersDueAt is when the last of its timers is or was due.
+	tellsTimers bool
+	timersDueAt Time
 }
 
 // openConversations counts what a process's listeners have begun and not ended: waits for a user's answer, and timers.
@@ -59,7 +63,7 @@ type openConversations struct {
 }
 
 func (a *addons) add(conn Conn, hello link.Message) {
-	a.links = append(a.links, &addonLink{conn: conn, process: hello.Process})
+	a.links = append(a.links, &addonLink{conn: conn, process: hello.Process, tellsTimers: hello.TellsTimers})
 	a.haveAllHooks = hello.Lacks == ""
 	a.knowBeginsAndLogouts = hello.Confirms
 }
@@ -134,6 +138,30 @@ func (a *addons) conversations() (sum openConversations, complete bool) {
 		sum.timers += l.conversations.timers
 	}
 	return sum, complete
+}
+
+// askForTimers has the add-ons report their timers from now on. Their first reports are awaited for a second at most.
+func (a *addons) askForTimers(h *Host) {
+	for _, l := range a.links {
+		if l.tellsTimers {
+			l.timersDueAt = h.at.Now + youngFor
+			h.emit(Send{l.conn, link.Message{Op: link.OpDrain}})
+		}
+	}
+}
+
+// noteTimers takes a link.OpTimers.
+func (l *addonLink) noteTimers(dueIn time.Duration, now Time) {
+	if dueIn > 0 || l.timersDueAt > now {
+		l.timersDueAt = now + dueIn
+	}
+}
+
+func (a *addons) timersDueAt() (last Time) {
+	for _, l := range a.links {
+		last = max(last, l.timersDueAt)
+	}
+	return last
 }
 
 // sendAll sends a message without fields to each process.

@@ -278,7 +278,7 @@ func (p *program) restartWhileBusy(t *testing.T, busyFor, want time.Duration) {
 	for p.now < asked+busyFor && len(p.stops) == 0 {
 		_, _ = p.copy.Admit(0)
 		p.pass(100 * time.Millisecond)
-		p.copy.EndRequest(p.now)
+		p.copy.EndRequest(nil, p.now)
 	}
 	p.pass(time.Second)
 	if len(p.stops) != 1 || p.stops[0]-asked != want {

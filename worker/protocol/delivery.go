@@ -182,6 +182,7 @@ func (d *delivery) begin(v *view, e *Event) bool {
 	e.Again = again
 	e.suspect = suspect
 	d.askToConfirm(e, earlier.Deaths)
+	d.copy.life.judgeForDrain(v, e)
 	d.markRunning(v, e)
 	d.copy.interactions.begin(v, e)
 	return true

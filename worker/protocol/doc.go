@@ -35,6 +35,7 @@
 //	  startup        the time until the copy takes over
 //	  login          logged in <-> logged out
 //	  probe          whether the program's event loop is blocked
+//	  draining       what a copy that is being replaced still waits for
 //	  verdict        what the cluster is told about the copy's end
 //
 // Its other components are these:

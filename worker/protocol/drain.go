@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/events/origin"
+	"github.com/botnode/botnode/worker/link"
 )
 
 // A running copy is replaced when an operator asks for a restart (fsm.RestartConsumer), or when its supervisor or node
@@ -14,11 +16,16 @@ import (
 // It may then also "linger": it stays for its open conversations with users, and the successor "delegates" to it the
 // events that belong to those.
 //
-// A drain treats two kinds of running event specially. A final event (isFinal) usually waits for a user, and may do so
-// for minutes. A young event began less than youngFor, a second, ago, and will probably end soon.
+// A copy without a successor takes new events until it halts, since nobody else would run them. Only those that can
+// wait are left to the next copy. So a busy copy may never be idle. It waits for the events that it runs at first, and
+// then for those that it has taken meanwhile. After that it halts as soon as it cuts off no more listeners than a
+// signal at the drain's beginning would have.
 
-// longestPause is how long new events wait for one slow listener of a copy that has to end before its successor starts.
+// longestPause is how long the events that can wait do so for one slow listener of a draining copy.
 const longestPause = 5 * time.Second
+
+// longestTimer is how soon an event's timer has to be due for a drain to wait for it. The add-ons know it too.
+const longestTimer = 10 * time.Second
 
 // In a rollback, a copy isn't waited for if hangingListeners of its events have been running for hangsAfter.
 const (
@@ -30,25 +37,38 @@ const (
 // time, and would wait in vain for their requests.
 const drainWithoutDiscord = 2 * time.Second
 
+// draining is what a copy remembers from one step of its drain to the next.
+type draining struct {
+	hasBegun bool
+	// workingAtFirst counts the events that were at work when the drain began.
+	workingAtFirst int
+	// firstEndedAt is when the last of the events from before the drain ended, or their time was up; 0 until then.
+	firstEndedAt Time
+	// timersUntil is up to when timers are waited for. A program that sets one for each message always has some.
+	timersUntil Time
+	// drainedAt is since when the copy has had no event and no timer to wait for; 0 while it has.
+	drainedAt Time
+	// isOver means that the copy has nothing left to wait for, or no time.
+	isOver bool
+	// tooBusySince is when the copy first didn't halt because that would have cut off too many listeners, or 0.
+	tooBusySince Time
+	// waitsLong means that something other than an event keeps the copy for a while.
+	waitsLong bool
+}
+
 // checkDrain has a copy drain when it is asked to, and stops a draining copy when it is done. more means that the copy
 // has events left to read.
 func (l *lifecycle) checkDrain(v *view, more bool) {
 	l.lacksDiscord = v.state.LeavesToReachDiscord(v.bot, v.consumer, &v.me)
-	if l.copy.lingering.staysForConversations() {
-		return
-	}
-	if l.status.isDraining() {
-		if !l.copy.family.anyChild((*WorkerCopy).runsEvents) {
-			l.stopIfDrained(v, more)
-		}
-		return
-	}
-	if !l.isAskedToStop() {
-		return
-	}
-	if l.status.state == fsm.CopyActive {
+	switch {
+	case l.copy.lingering.staysForConversations():
+	case l.status.isDraining():
+		l.followDrain(v, more)
+		l.stopIfDrained()
+	case !l.isAskedToStop():
+	case l.status.state == fsm.CopyActive:
 		l.proposeState(fsm.CopyDraining)
-	} else { // it has not taken over, so it has nothing to finish
+	default: // it has not taken over, so it has nothing to finish
 		l.halt(causePlanned, "")
 	}
 }
@@ -56,24 +76,126 @@ func (l *lifecycle) checkDrain(v *view, more bool) {
 // isAskedToStop reports whether the copy has to stop, whether or not it has a successor.
 func (l *lifecycle) isAskedToStop() bool { return l.processes.gotSIGTERM || l.askedToDrain }
 
-func (l *lifecycle) stopIfDrained(v *view, more bool) {
+// followDrain brings l.draining up to date.
+func (l *lifecycle) followDrain(v *view, more bool) {
+	s := &l.draining
 	d := l.drain()
 	d.isLeaving = v.me.Leaving || l.isAskedToStop()
-	switch {
-	case l.copy.isChild() && v.me.DrainLimit == fsm.NoDrainLimit && l.servesOn() && !d.servesOn():
-		return // it serves on while another child has to wait
-	case d.hasFinishedAll() && !more:
-		if !l.waitsForLastRequests(d) {
-			l.halt(causePlanned, "")
+	if !s.hasBegun {
+		l.beginDrain()
+	}
+	hasJustBegun := d.now-d.beganAt < youngFor
+	getsNoAnswers := (d.takesNoMore || d.hurried) && !l.copy.lingering.goesOnWaitingForUsers(v)
+	awaitsEventsUpTo := func(t Time) bool {
+		return l.events.anyRunning(func(e *Event) bool {
+			waitsInVain := e.rerun.waitsForUser && getsNoAnswers && !hasJustBegun
+			return e.begunAt <= t && e.isAwaitedByDrain() && !waitsInVain
+		})
+	}
+	if s.firstEndedAt == 0 && (!d.hasTimeLeft() || !hasJustBegun && !awaitsEventsUpTo(d.beganAt)) {
+		s.firstEndedAt = d.now
+	}
+	if s.firstEndedAt == 0 || awaitsEventsUpTo(s.firstEndedAt) {
+		s.timersUntil = d.now + longestTimer + youngFor // the event may set one until the next step
+	}
+	timersEndAt := min(l.addons.timersDueAt(), s.timersUntil)
+	otherPartWorks := !d.takesNoMore && l.awaitsOtherPart(v)
+	isTooBusy := s.tooBusySince != 0 && d.now-s.tooBusySince >= youngFor && l.countSurplus() > 0
+	s.waitsLong = timersEndAt-d.now > youngFor || otherPartWorks || isTooBusy
+	if more || awaitsEventsUpTo(d.now) || l.events.anyIsDelegated() || !l.host.due(timersEndAt) || otherPartWorks {
+		s.drainedAt = 0
+		s.isOver = d.hasTimedOut()
+	} else {
+		s.isOver = !l.waitsForLastRequests(d, timersEndAt)
+	}
+}
+
+func (l *lifecycle) beginDrain() {
+	l.draining.hasBegun = true
+	l.draining.workingAtFirst = l.events.countWorking()
+	// A copy that has lingered has had its time for timers, and the other two can't serve their users meanwhile.
+	if !l.copy.lingering.hasBegun() && !l.login.isLoggedOut() && !l.copy.trial.isRolledBack {
+		l.addons.askForTimers(l.host)
+	}
+}
+
+// judgeForDrain is called when an event begins.
+func (l *lifecycle) judgeForDrain(v *view, e *Event) {
+	if !l.status.isDraining() || v.me.DrainLimit != fsm.NoDrainLimit || l.copy.ReplaysAll() {
+		return
+	}
+	e.cameAnyway = l.settings.Replay == link.ReplayNone || !showsThinking(v, l.interaction(e.Entry))
+	e.cameTooLate = e.cameAnyway && l.draining.firstEndedAt != 0
+}
+
+// isAwaitedByDrain is false for a running event that doesn't keep its copy. py-cord's listener for an autocompletion
+// waits for the user's next key.
+func (e *Event) isAwaitedByDrain() bool {
+	waitsForKey := e.rerun.waitsForUser && e.interaction != nil && e.interaction.Kind == origin.Autocomplete
+	return !e.cameTooLate && !waitsForKey
+}
+
+// awaitsOtherPart reports whether the copy's process would have to stay for a slow event of another part
+// (staysForOtherParts). It had better take events meanwhile.
+func (l *lifecycle) awaitsOtherPart(v *view) bool {
+	if l.copy.isChild() || !v.consumer.IsPart() || !v.state.AllPartsEnd(v.bot) {
+		return false
+	}
+	isSlow := func(open fsm.OpenEvent) bool {
+		e, isKept := v.bot.Retained(open.Pos)
+		return isKept && millis(l.host.at.Wall-e.At) >= youngFor
+	}
+	return slices.ContainsFunc(v.bot.PartsInUse(), func(part fsm.Consumer) bool {
+		drains := slices.ContainsFunc(part.Copies, func(cp fsm.Copy) bool { return cp.State == fsm.CopyDraining })
+		return part.Name != l.Ref.Consumer && drains && slices.ContainsFunc(part.Open, isSlow)
+	})
+}
+
+// drainsWith returns the copy, and the others that halt together with it. No child's successor can start before the
+// parent and all its children have ended, so a child that halted earlier would miss more events.
+func (l *lifecycle) drainsWith() []*WorkerCopy {
+	parent := l.copy.family.parent
+	if parent == nil || !parent.status.isDraining() || l.cursor.takesNoMore {
+		return []*WorkerCopy{l.copy}
+	}
+	all := []*WorkerCopy{parent}
+	for _, child := range parent.family.children {
+		if child.runsEvents() && child.status.isDraining() {
+			all = append(all, child)
 		}
-	case !l.copy.lingering.goesOnWaitingForUsers(v) && d.waitsForUsersInVain():
-		if !l.waitsForLastRequests(d) {
-			l.giveUp("")
+	}
+	return all
+}
+
+// countSurplus returns how many more listeners a halt would cut off now than at the drain's beginning.
+func (l *lifecycle) countSurplus() (n int) {
+	for _, c := range l.drainsWith() {
+		n += c.events.countWorking() - c.life.draining.workingAtFirst
+	}
+	return n
+}
+
+func (l *lifecycle) stopIfDrained() {
+	if l.copy.family.anyChild((*WorkerCopy).runsEvents) {
+		return
+	}
+	all := l.drainsWith()
+	if slices.ContainsFunc(all, func(c *WorkerCopy) bool { return !c.life.draining.isOver }) {
+		return
+	}
+	if l.countSurplus() > 0 && l.drain().hasTimeLeft() {
+		l.draining.tooBusySince = cmp.Or(l.draining.tooBusySince, l.now())
+		return
+	}
+	for _, c := range all {
+		switch {
+		case c == l.copy.family.parent: // it halts in its own step
+			l.host.stepAgain()
+		case c.events.running == 0 && !c.events.anyIsDelegated():
+			c.halt(causePlanned, "")
+		default:
+			c.life.giveUp("")
 		}
-	case d.hasTimedOut():
-		l.giveUp("")
-	default:
-		l.drainedAt = 0
 	}
 }
 
@@ -84,21 +206,22 @@ const requestGap = 300 * time.Millisecond
 const backlogQueueLasts = 5 * time.Minute
 
 // waitsForLastRequests reports whether a copy that has finished its events stays for work that no listener has awaited,
-// such as that on a queue of the program's own. The node sees such work only by its requests, and by the users who wait
-// for an answer. The wait is short, since a periodic job may make requests for ever. But without an add-on all of the
-// program's work is of that kind. So it gets the whole drain timeout, as long as the backlog of its start may have left
-// it a queue.
-func (l *lifecycle) waitsForLastRequests(d drain) bool {
-	l.drainedAt = cmp.Or(l.drainedAt, d.now)
-	mayHaveLongQueue := !l.addons.reportEvents() && !l.status.hasServedFor(backlogQueueLasts, d.now)
-	hasHadItsShortWait := !mayHaveLongQueue && l.host.due(l.drainedAt+longestPause)
+// such as that of a timer, or on a queue of the program's own. The node sees such work only by its requests, and by the
+// users who wait for an answer. The wait is short, since a periodic job may make requests for ever. But without an
+// add-on all of the program's work is of that kind. So it gets the whole drain timeout, as long as a full replay at its
+// start may have left it a queue.
+func (l *lifecycle) waitsForLastRequests(d drain, timersEndedAt Time) bool {
+	l.draining.drainedAt = cmp.Or(l.draining.drainedAt, d.now)
+	isYoung := !l.status.hasServedFor(backlogQueueLasts, d.now)
+	mayHaveLongQueue := l.copy.ReplaysAll() && !l.addons.reportEvents() && isYoung
+	hasHadItsShortWait := !mayHaveLongQueue && l.host.due(l.draining.drainedAt+longestPause)
 	if !d.hasTimeLeft() || hasHadItsShortWait {
 		return false
 	}
 	if l.copy.requests.underWay > 0 || l.copy.interactions.awaited.anyIsAboutToBeAnswered(d.now) {
 		return true
 	}
-	lastActiveAt := max(l.copy.requests.lastEndedAt, l.events.lastFinishedAt)
+	lastActiveAt := max(l.copy.requests.lastEndedAt, l.events.lastFinishedAt, timersEndedAt)
 	return lastActiveAt != 0 && !l.host.due(lastActiveAt+requestGap)
 }
 
@@ -116,7 +239,7 @@ type drain struct {
 	// isLeaving means that the copy's supervisor or node is stopping, and has a deadline of its own.
 	isLeaving bool
 	// isGivenUp means that the copy's release is rolled back and its listeners hang, that it is blocked in a hurried
-	// restart, or that its node lacks Discord. It gets no new events then, and little or no time for those that it has.
+	// restart, or that its node lacks Discord. It gets little or no time for its events then.
 	isGivenUp bool
 }
 
@@ -159,77 +282,60 @@ func (d drain) listenersHangSince() (since Time, hang bool) {
 	return 0, false
 }
 
-func (d drain) hasFinishedAll() bool { return d.events.running == 0 && !d.events.anyIsDelegated() }
-
 func (d drain) hasTimeLeft() bool { return d.now-d.beganAt < d.timeout }
 
-// hasTimedOut reports whether the copy has to stop although events are running. A copy that has taken new events during
-// its drain (servesOn) may have begun one just before the timeout. It then goes on while that event is expected to end
-// soon, or while it works off a queue of such events.
+// hasTimedOut reports whether the copy has to stop although events are running. Just before the timeout, it may have
+// taken an event that could have waited (servesOn). It then goes on while that event is expected to end soon, or while
+// it works off a queue of such events.
 func (d drain) hasTimedOut() bool {
 	if d.hasTimeLeft() {
 		return false
 	}
-	isAboutToFinish := d.events.anyRunning(d.expectsToEndSoon) || d.worksOffAQueue()
+	endsSoon := func(e *Event) bool { return !e.cameAnyway && d.expectsToEndSoon(e) }
+	isAboutToFinish := d.events.anyRunning(endsSoon) || d.worksOffAQueue()
 	return d.takesNoMore || d.isGivenUp || !isAboutToFinish
 }
 
-// worksOffAQueue reports whether the copy keeps finishing events, and still runs some that it took during the drain. A
-// program that gets more events than it can handle queues them, so none of them ends soon. Stopping it at the timeout
-// would cut off the whole queue. At twice the timeout, each of its events has had a whole timeout to finish.
+// worksOffAQueue reports whether the copy keeps finishing events, and still runs some that it could have left to the
+// next copy. A program that gets more events than it can handle queues them, so none of them ends soon. Stopping it at
+// the timeout would cut off the whole queue. At twice the timeout, each of its events has had a whole timeout.
 func (d drain) worksOffAQueue() bool {
 	if d.isLeaving || d.now-d.beganAt >= 2*d.timeout {
 		return false
 	}
 	makesProgress := d.now-d.events.lastFinishedAt < longestPause // a rate limit lets events finish in bursts
-	isQueued := func(e *Event) bool { return e.begunAt > d.beganAt && !e.isFinal() }
-	return makesProgress && d.events.anyRunning(isQueued)
+	return makesProgress && d.events.anyRunning(d.couldHaveWaited)
 }
 
-// waitsForUsersInVain reports whether each event that the copy still runs waits for a user, whose answer the copy
-// won't get.
-func (d drain) waitsForUsersInVain() bool {
-	getsNoAnswers := d.takesNoMore || d.hurried
-	hasJustBegun := d.now-d.beganAt < youngFor
-	if !getsNoAnswers || hasJustBegun || d.events.anyIsDelegated() {
-		return false
-	}
-	return !d.events.anyRunning(func(e *Event) bool { return !e.isFinal() })
-}
-
-// servesOn reports whether a copy that drains without a successor still takes new events. It does while it has to wait
-// for a slow event anyway, so that the bot is silent only for the restart itself.
-func (d drain) servesOn() bool {
-	return d.hasTimeLeft() && !d.isGivenUp && slices.ContainsFunc(d.events.all, d.isDelayedBy)
+// couldHaveWaited reports whether the copy works on an event that it could have left to the next copy.
+func (d drain) couldHaveWaited(e *Event) bool {
+	return e.begunAt > d.beganAt && !e.cameAnyway && !e.rerun.waitsForUser
 }
 
 // isDelayedBy reports whether the copy has to wait a long time for an event, or for the lingering copy that runs it.
 func (d drain) isDelayedBy(e *Event) bool {
 	run := cmp.Or(e.delegation.run, e) // the lingering copy's run of the event, if it has one
-	worthWaiting := !run.isFinal() || !d.hurried
+	worthWaiting := run.isAwaitedByDrain() && (!run.rerun.waitsForUser || !d.hurried)
 	return run.isRunning() && worthWaiting && !d.expectsToEndSoon(run)
 }
 
-// expectsToEndSoon reports whether a running event is young enough that new events should wait for its end. An event
-// that began during the drain counts as young for longer. Otherwise a bot that always has a slow command running would
-// keep taking new events, and never become idle.
+// expectsToEndSoon reports whether a running event is young enough that new events should wait for its end. One that
+// could have waited itself counts as young for longer. Otherwise a bot that always has a slow slash command running
+// would keep taking new ones.
 func (d drain) expectsToEndSoon(e *Event) bool {
-	age := d.now - e.begunAt
-	beganDuringDrain := e.begunAt > d.beganAt
-	if beganDuringDrain && !e.isFinal() {
-		return age < longestPause
+	if d.couldHaveWaited(e) {
+		return d.now-e.begunAt < longestPause
 	}
-	return age < youngFor
+	return d.now-e.begunAt < youngFor
 }
 
-// servesOn reports whether a copy that drains without a successor still takes new events. A child does so as long as
-// any child of its parent does, since its successor can't start before all of them have ended.
+// servesOn reports whether a copy that drains without a successor still takes the events that could wait for one. It
+// does while it has to stay anyway, so that they wait only for the restart itself.
 func (l *lifecycle) servesOn() bool {
-	if !l.copy.isChild() || !l.copy.family.parent.status.isDraining() {
-		return l.drain().servesOn()
-	}
-	return l.copy.family.parent.family.anyChild(func(child *WorkerCopy) bool {
-		return child.runsEvents() && child.status.isDraining() && child.life.drain().servesOn()
+	return slices.ContainsFunc(l.drainsWith(), func(c *WorkerCopy) bool {
+		d := c.life.drain()
+		hasToStay := c.life.draining.waitsLong || slices.ContainsFunc(d.events.all, d.isDelayedBy)
+		return hasToStay && d.hasTimeLeft() && !d.isGivenUp
 	})
 }
 

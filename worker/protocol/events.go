@@ -58,6 +58,9 @@ type Event struct {
 	isQueued bool
 	// isUnlisted means that the event is reported as finished although it runs, to make room: see unlistLongRuns.
 	isUnlisted bool
+	// cameAnyway means that the copy has got the event during its drain, because no other copy would run it.
+	// cameTooLate means that the drain doesn't wait for that event.
+	cameAnyway, cameTooLate bool
 
 	// interaction is set while a worker runs the event, if the event is an interaction.
 	interaction *Interaction
@@ -78,7 +81,7 @@ type openEvents struct {
 	// young has the events that began less than youngFor ago, and are suspects or may have run before (Event.Again).
 	// The oldest is first. Events that have ended or grown older stay until the next call of suspectRunsAlone.
 	young []*Event
-	// lastFinishedAt is when the program last finished an event.
+	// lastFinishedAt is when the program last finished an event, other than one that came too late.
 	lastFinishedAt Time
 }
 
@@ -91,6 +94,16 @@ func (o *openEvents) anyIsHeld() bool { return o.running < len(o.all) }
 // anyRunning reports whether match is true for a running event.
 func (o *openEvents) anyRunning(match func(*Event) bool) bool {
 	return slices.ContainsFunc(o.all, func(e *Event) bool { return e.isRunning() && match(e) })
+}
+
+// countWorking counts the running events that wait for no user.
+func (o *openEvents) countWorking() (n int) {
+	for _, e := range o.all {
+		if e.isRunning() && !e.rerun.waitsForUser {
+			n++
+		}
+	}
+	return n
 }
 
 func (o *openEvents) index(pos uint64) (i int, found bool) {
@@ -154,7 +167,9 @@ func (o *openEvents) finish(pos uint64, now Time) *Event {
 		return nil
 	}
 	e.state = eventFinished
-	o.lastFinishedAt = now
+	if !e.cameTooLate {
+		o.lastFinishedAt = now
+	}
 	o.running--
 	if e.isUnlisted {
 		o.unlisted--

@@ -106,7 +106,7 @@ func TestDrainWaitsForARunningEvent(t *testing.T) {
 		stage    runStage
 		begunAt  Time
 		servesOn bool
-		givesUp  bool
+		timedOut bool
 	}{
 		"a quick event":                  {drain{now: youngFor - 1}, runBegun, 0, false, false},
 		"a slow event":                   {drain{now: youngFor}, runBegun, 0, true, false},
@@ -114,15 +114,15 @@ func TestDrainWaitsForARunningEvent(t *testing.T) {
 		"one that outlasts the drain":    {drain{now: timeout}, runBegun, 0, false, true},
 		"one that began just before":     {drain{now: timeout}, runBegun, timeout - 1, false, false},
 		"a question":                     {drain{now: youngFor}, runFinalAndReported, 0, true, false},
-		"a question, in a hurried drain": {drain{now: youngFor, hurried: true}, runFinalAndReported, 0, false, true},
+		"a question, in a hurried drain": {drain{now: youngFor, hurried: true}, runFinalAndReported, 0, false, false},
 	} {
 		d := tc.drain
 		d.timeout = timeout
-		d.events = runningEvents(1, Event{rerun: rerun{stage: tc.stage}})
+		d.events = runningEvents(1, Event{rerun: rerun{stage: tc.stage, waitsForUser: tc.stage >= runFinal}})
 		d.events.all[0].begunAt = tc.begunAt
-		givesUp := d.hasTimedOut() || d.waitsForUsersInVain()
-		if d.servesOn() != tc.servesOn || givesUp != tc.givesUp {
-			t.Errorf("%s: serves on: %t, gives up: %t", name, d.servesOn(), givesUp)
+		servesOn := d.hasTimeLeft() && d.isDelayedBy(d.events.all[0])
+		if servesOn != tc.servesOn || d.hasTimedOut() != tc.timedOut {
+			t.Errorf("%s: serves on: %t, timed out: %t", name, servesOn, d.hasTimedOut())
 		}
 	}
 }
@@ -140,12 +140,12 @@ func TestDrainGoesOnWhileAQueueIsWorkedOff(t *testing.T) {
 		"it began before the drain":  {timeout, 0, timeout, runBegun, true},
 		"it waits for a user":        {timeout, 1, timeout, runFinalAndReported, true},
 	} {
-		events := runningEvents(2, Event{rerun: rerun{stage: tc.stage}})
+		events := runningEvents(2, Event{rerun: rerun{stage: tc.stage, waitsForUser: tc.stage >= runFinal}})
 		events.finish(events.all[0].Pos, tc.lastFinishedAt)
 		events.all[0].begunAt = tc.begunAt
 		d := drain{events: events, now: tc.now, timeout: timeout}
-		if d.hasTimedOut() != tc.timedOut || d.servesOn() {
-			t.Errorf("%s: timed out: %t, serves on: %t", name, d.hasTimedOut(), d.servesOn())
+		if d.hasTimedOut() != tc.timedOut {
+			t.Errorf("%s: timed out: %t", name, d.hasTimedOut())
 		}
 		if d.isLeaving = true; !d.hasTimedOut() {
 			t.Errorf("%s: the drain goes on under a supervisor that is stopping", name)

@@ -86,6 +86,8 @@ func (c *WorkerCopy) Handle(conn Conn, m link.Message) {
 		c.addons.link(conn).unansweredPauses--
 	case link.OpOpen:
 		c.addons.link(conn).conversations = &openConversations{waitsForUsers: m.Waits, timers: m.Timers}
+	case link.OpTimers:
+		c.addons.link(conn).noteTimers(millis(m.DueInMS), c.now())
 	case link.OpLeave:
 		c.handleSIGTERM(c.addons.link(conn))
 	}

@@ -14,11 +14,10 @@ type lifecycle struct {
 	startup   startup
 	login     login
 	probe     probe
+	draining  draining
 	verdict   verdict
 	// askedToDrain means that the copy has to drain and stop, without waiting for a successor.
 	askedToDrain bool
-	// drainedAt is since when a draining copy has had no event to wait for; 0 while it has.
-	drainedAt Time
 	// lacksDiscord means that the copy has to leave its node, because its requests don't reach Discord from there.
 	lacksDiscord bool
 }

@@ -24,12 +24,16 @@ func (d *delivery) joinsQueue(v *view, e *Event) bool {
 	if in == nil {
 		return absence.has(e.Entry) && !absence.cannotWait(e.Entry)
 	}
-	showsThinking := in.Kind == origin.Command && in.Deferral(v.bot.History(in.Command)) != 0 && v.bot.WorkerDefers()
-	if !showsThinking && !v.bot.Deferral(in.recordName).Outcome.MayHaveBeenAccepted() {
+	if !showsThinking(v, in) && !v.bot.Deferral(in.recordName).Outcome.MayHaveBeenAccepted() {
 		return false
 	}
 	isLeftToSuccessor := d.takesNoMoreCommands(v) && d.settings.Replay != link.ReplayNone
 	return absence.has(e.Entry) || d.copy.life.isLoading() || isLeftToSuccessor || d.hasQueuedCommandOf(in.User, e.Pos)
+}
+
+// showsThinking reports whether an interaction, which may be nil, is a command that the nodes defer while it waits.
+func showsThinking(v *view, in *Interaction) bool {
+	return in != nil && in.Kind == origin.Command && in.Deferral(v.bot.History(in.Command)) != 0 && v.bot.WorkerDefers()
 }
 
 // takesNoMoreCommands reports whether the copy has to end before its successor serves, and is about to.

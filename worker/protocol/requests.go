@@ -17,18 +17,22 @@ var (
 	ErrNotFresh = errors.New("the node isn't fresh")
 )
 
-// requests tells whether a program is making requests, also for no event.
+// requests tells whether a program is making requests.
 type requests struct {
+	// These two are about the requests that belong to no running event.
 	underWay    int
 	lastEndedAt Time
 	// discordFailedAt is when Discord last failed one of them; 0 if it never has.
 	discordFailedAt Time
 }
 
-// EndRequest is called once for each call of Admit, when the request has its response or has failed.
-func (c *WorkerCopy) EndRequest(now Time) {
-	c.requests.underWay--
-	c.requests.lastEndedAt = now
+// EndRequest is called once for each call of Admit, when the request has its response or has failed. e is what Admit
+// has returned.
+func (c *WorkerCopy) EndRequest(e *Event, now Time) {
+	if e == nil {
+		c.requests.underWay--
+		c.requests.lastEndedAt = now
+	}
 }
 
 // NoteDiscordFailure records that Discord has answered a request with a server error, or hasn't answered it.
@@ -42,13 +46,16 @@ func (c *WorkerCopy) NoteDiscordFailure() {
 // event, or nil if the copy doesn't run it. It refuses the request of an event if the copy has begun to stop.
 func (c *WorkerCopy) Admit(pos uint64) (*Event, error) {
 	c.life.processes.noteContact()
-	c.requests.underWay++
 	c.lingering.busyAt = c.now()
 	e := c.events.runningAt(pos)
-	if e != nil && !c.isServing() {
+	if e != nil && c.isServing() {
+		return e, nil
+	}
+	c.requests.underWay++
+	if e != nil {
 		return nil, e.Refuse()
 	}
-	return e, nil
+	return nil, nil
 }
 
 // Gate is called just before a request that writes is sent. It returns why the request must not be sent now, or nil.

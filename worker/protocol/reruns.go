@@ -23,7 +23,7 @@ const (
 	runUnreported runStage = iota
 	// runBegun means that the event's listeners have been called, or that the event counts as if they had.
 	runBegun
-	// runFinal means that a second run would do harm or fail again: a listener waits for a user, has thrown, or ends
+	// runFinal means that a second run would do harm or fail again: a listener has asked a user, has thrown, or ends
 	// the process. The event is reported as finished when its copy stops.
 	runFinal
 	// runFinalAndReported is like runFinal, but the event is reported as finished at once, without waiting for its copy
@@ -38,7 +38,7 @@ type rerun struct {
 	// askedToConfirm means that the add-on was asked to report when the event begins, at once or in its notes.
 	askedToConfirm bool
 	confirmsAtOnce bool
-	// waitsForUser means that the add-on has last said that a listener has begun to wait for a user.
+	// waitsForUser means that the add-on has last said that a listener awaits a user.
 	waitsForUser bool
 }
 
@@ -117,7 +117,7 @@ func (d *delivery) handleRunReport(m link.Message) {
 	}
 	d.reports.progressChanged = true
 	e.rerun.raise(runFinal)
-	e.rerun.waitsForUser = m.Op == link.OpFinal && !m.Exits
+	e.rerun.waitsForUser = m.Op == link.OpFinal && !m.Exits && !m.Works
 	if e.interaction != nil && e.interaction.run.stage == listenersRun && e.rerun.waitsForUser {
 		e.interaction.run.stage = waitsForUser
 	}
@@ -230,7 +230,8 @@ func (p rerunPolicy) isLastRun(e *Event) bool {
 	if e.isFinal() && copyStops && !crashedOnTrial {
 		return true
 	}
-	return p.shutdown.cause == causeGivenUp && e.hasBegun() && !p.shutdown.lacksDiscord
+	hasHadItsTime := !p.shutdown.lacksDiscord && !e.cameAnyway
+	return p.shutdown.cause == causeGivenUp && e.hasBegun() && hasHadItsTime
 }
 
 // lastRuns returns the positions of the unfinished events that no other copy will run again.

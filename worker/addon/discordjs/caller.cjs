@@ -10,6 +10,9 @@ const BETWEEN = [
   ...['caller', 'sigterm', 'timers', 'waits'].map((name) => `${__dirname}/${name}.cjs`),
 ];
 
+/** How many frames of a stack lead from a hook to the code that calls `new Promise`. */
+const PROMISE_DEPTH = 11;
+
 /** @type {Map<string, boolean>} the cached results of isProgram, by file */
 const known = new Map();
 
@@ -34,6 +37,11 @@ function caller(depth = 10) {
   const files = callSites(depth + 1).map((site) => site.getFileName() ?? '');
   const found = files.find((file) => !BETWEEN.includes(file)) ?? '';
   return found.startsWith('node:') || found.startsWith(__dirname) ? '' : found;
+}
+
+/** Reports whether the running hook was called while the function of a `new Promise` runs. */
+function isInNewPromise() {
+  return callSites(PROMISE_DEPTH).some((site) => site.isConstructor() && site.getFunctionName() === 'Promise');
 }
 
 /**
@@ -61,4 +69,4 @@ function isOutsidePackages(file) {
   }
 }
 
-module.exports = { callSites, caller, isProgram, isProgramProcess };
+module.exports = { caller, isInNewPromise, isProgram, isProgramProcess };

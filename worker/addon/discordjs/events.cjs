@@ -108,6 +108,8 @@ class RunningEvent {
   fed = false;
   /** A listener that waits for a user has seen the event. If a request follows, the event was the awaited answer. */
   seenByWait = false;
+  /** A user who types into an autocompletion is in no conversation, whatever its listeners wait for. */
+  isAutocompletion = false;
   /** Names the event of another process, if this one only runs code that the event's listener has sent. */
   onBehalf = '';
   /** Is called when the event is finished. */
@@ -121,8 +123,10 @@ class RunningEvent {
   #expired = false;
   /** @type {NodeJS.Timeout | undefined} */
   #timer;
-  /** The node has been told that the event must not run again. */
-  #final = false;
+  /** @type {'no' | 'works' | 'waits' | 'exits'} what the node was last told of an event that must not run again */
+  #final = 'no';
+  /** @type {Map<object, boolean>} the event's open waits for a user, and whether each is awaited */
+  #waits = new Map();
 
   /**
    * @param {number} [position]
@@ -170,8 +174,28 @@ class RunningEvent {
   makeFinal(exits) {
     // Node.js prints the stack of an exception, but not that of a call of process.exit. So that stack is sent along.
     const cause = exits && !this.failed && { why: 'process.exit() was called', stack: callsOf(new Error()) };
-    if (this.open && this.position && !this.#final) link.send({ op: 'final', event: this.position, exits, ...cause });
-    this.#final = true;
+    const doing = [...this.#waits.values()].includes(true) ? 'waits' : 'works';
+    const final = exits ? 'exits' : doing;
+    if (!this.open || !this.position || final === this.#final || this.#final === 'exits') return;
+    link.send({ op: 'final', event: this.position, exits, works: final === 'works', ...cause });
+    this.#final = final;
+  }
+
+  /**
+   * Notes that the event has begun to wait for a user. A collector that nothing awaits, such as that of a Stop button
+   * beside a slow answer, is an open menu only if it outlasts the event.
+   * @param {object} wait
+   * @param {boolean} isAwaited
+   */
+  beginWait(wait, isAwaited) {
+    if (isAwaited || !this.open) reportUsed(this);
+    if (this.open) this.#waits.set(wait, isAwaited || Boolean(this.#waits.get(wait)));
+    this.makeFinal();
+  }
+
+  /** @param {object} wait */
+  endWait(wait) {
+    if (this.#waits.delete(wait)) this.makeFinal();
   }
 
   /**
@@ -194,6 +218,8 @@ class RunningEvent {
     if (this.#pending.listeners > 0) counts.timed_out++;
     this.open = false;
     clearTimeout(this.#timer);
+    if ([...this.#waits.values()].includes(false)) reportUsed(this);
+    this.#waits.clear();
     this.onFinish();
     return true;
   }
@@ -256,8 +282,8 @@ function inEvent() {
  * @returns {Promise<T>}
  */
 function track(request) {
-  if (current()?.seenByWait) reportUsed();
   const event = current();
+  if (event?.seenByWait) reportUsed(event);
   const promise = asRequest(request);
   if (!event?.open) return promise;
   event.retain('requests');

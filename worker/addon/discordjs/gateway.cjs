@@ -36,13 +36,17 @@ const { asRequest, outsideWork } = require('./work.cjs');
  * @property {number[]} [confirm] events whose beginning is to be reported
  * @property {number[]} [pace] events for which the node wants to know when they have no work left
  */
+/** @typedef {{ key: string, isAutocompletion: boolean, dispatch: () => void }} Run what it takes to run an event */
+
+/** The type of an interaction. */
+const AUTOCOMPLETION = 4;
 
 /** @type {WeakMap<object, Feed>} by the WebSocketManager of each client */
 const feeds = new WeakMap();
 
 /** Receives the events of all shards of one client. */
 class Feed {
-  /** @type {Map<number, { key: string, dispatch: () => void }>} the held events, by position */
+  /** @type {Map<number, Run>} the held events, by position */
   #held = new Map();
   #client;
   #timeoutMs;
@@ -79,8 +83,9 @@ class Feed {
     const mark = data?.botnode;
     if (!mark) return dispatch();
     delete data.botnode;
+    const isAutocompletion = type === 'INTERACTION_CREATE' && data.type === AUTOCOMPLETION;
     if (mark.mode === 'run') {
-      this.#run(mark.pos, mark.key, dispatch);
+      this.#run(mark.pos, { key: mark.key, isAutocompletion, dispatch });
     } else if (mark.mode === 'mute') {
       this.#mute(mark.replay ? () => replay(this.#client, data, dispatch) : dispatch);
     } else if (mark.mode === 'feed') {
@@ -89,7 +94,7 @@ class Feed {
       // A held interaction isn't given to discord.js until it runs. It may never be needed, and it would put objects
       // into the cache that are older than those of the next event.
       const later = type === 'INTERACTION_CREATE' ? dispatch : keep(withhold(dispatch));
-      this.#held.set(mark.pos, { key: mark.key, dispatch: later });
+      this.#held.set(mark.pos, { key: mark.key, isAutocompletion, dispatch: later });
     }
   }
 
@@ -107,12 +112,12 @@ class Feed {
 
   /**
    * @param {number} position
-   * @param {string} key
-   * @param {() => void} dispatch
+   * @param {Run} run
    */
-  #run(position, key, dispatch) {
+  #run(position, { key, isAutocompletion, dispatch }) {
     if (this.#confirm.delete(position)) link.send({ op: 'began', event: position });
     const event = new RunningEvent(position, key);
+    event.isAutocompletion = isAutocompletion;
     if (this.#pace.delete(position)) event.run(() => runPaced(event, position, dispatch), this.#timeoutMs);
     else event.run(dispatch, this.#timeoutMs);
   }
@@ -129,7 +134,7 @@ class Feed {
     for (const position of run ?? []) {
       const held = this.#held.get(position);
       this.#held.delete(position);
-      if (held) this.#run(position, held.key, held.dispatch);
+      if (held) this.#run(position, held);
     }
   }
 }

@@ -42,7 +42,7 @@ let welcome;
 let ownKey = key;
 /** @type {Map<string, object>} the reports that wait for the link to open: the last hazard, and findings by kind */
 const unsent = new Map();
-/** Emits the node's orders (note, pause, resume, linger and stop), each under its name. */
+/** Emits the node's orders (note, drain, pause, resume, linger and stop), each under its name. */
 const orders = new EventEmitter();
 
 /**
@@ -182,7 +182,8 @@ function open(hello) {
       socket = upgraded.setNoDelay();
       // Only a process that names itself gets the orders of a deploy.
       const canPause = !hello.lacks && !process.versions.bun;
-      send({ op: 'hello', confirms: true, notes: true, process: canPause ? PROCESS : undefined, ...hello });
+      const abilities = { confirms: true, notes: true, tells_timers: true };
+      send({ op: 'hello', ...abilities, process: canPause ? PROCESS : undefined, ...hello });
       serve(socket, resolve);
     });
   });

@@ -71,7 +71,7 @@ function callListener(event, listener, call) {
   if (waitsForUser) event.seenByWait = true;
   const result = listener.apply(call.emitter, call.args);
   // A listener that waits for a user removes itself when it has got its answer.
-  if (waitsForUser && !call.emitter.rawListeners(call.name).includes(listener)) reportUsed();
+  if (waitsForUser && !call.emitter.rawListeners(call.name).includes(listener)) reportUsed(event);
   if (typeof result?.then !== 'function') return;
   event.retain('listeners');
   result.then(
@@ -106,7 +106,7 @@ function hookEmit({ prototype }, rejected) {
       withheld.push({ emitter: this, name, args });
       return false;
     }
-    if (name === 'collect' && isWait(this)) reportUsed();
+    if (name === 'collect' && isWait(this)) reportUsed(current());
     const event = this.listenerCount(name) > 0 ? current() : undefined;
     if (!event?.open) return EventEmitter.prototype.emit.call(this, name, ...args);
     if (name === 'error') this.emit(errorMonitor, ...args);

@@ -7,7 +7,7 @@
 'use strict';
 
 const { clearInterval, setImmediate, setInterval } = require('node:timers');
-const { callSites } = require('./caller.cjs');
+const { isInNewPromise } = require('./caller.cjs');
 const { CAN_WATCH } = require('./contexts.cjs');
 const link = require('./link.cjs');
 const { Work, isLive, outsideWork } = require('./work.cjs');
@@ -20,8 +20,6 @@ const WATCH_MS = LONGEST_WORK_MS + 10_000;
 const QUIET_MS = 300;
 /** How often the events are checked anyway. No hook tells when a timer is cleared. */
 const POLL_MS = 50;
-/** How many frames of a stack lead from a hook to the code that calls `new Promise`. */
-const PROMISE_DEPTH = 10;
 
 /** The work of one event of a backlog. */
 class PacedWork extends Work {
@@ -44,9 +42,7 @@ class PacedWork extends Work {
   };
 
   onLongTimer = (/** @type {import('./types.cjs').Timer} */ timer, /** @type {number} */ ms) => {
-    const isNewPromise = (/** @type {NodeJS.CallSite} */ site) =>
-      site.isConstructor() && site.getFunctionName() === 'Promise';
-    if (ms <= LONGEST_WORK_MS || !('isSleep' in timer || callSites(PROMISE_DEPTH).some(isNewPromise))) return;
+    if (ms <= LONGEST_WORK_MS || !('isSleep' in timer || isInNewPromise())) return;
     this.#sleeps.add(timer);
     this.#sleepsSince = performance.now();
   };

@@ -32,7 +32,8 @@ function watchExits() {
   });
   const kill = process.kill;
   process.kill = (pid, signal) => {
-    if (pid === process.pid && signal === 'SIGINT') current()?.makeFinal();
+    // The event only awaits the end that it has asked for, which therefore doesn't interrupt it.
+    if (pid === process.pid && signal === 'SIGINT') current()?.beginWait(process, true);
     return kill.call(process, pid, signal);
   };
 }

@@ -1,15 +1,16 @@
 // Hooks setTimeout, setInterval and their forms with promises, and sorts the program's timers into three kinds:
 //
-// A timer that an event has set, such as one that ends a poll, is counted: after a deploy, the old process stays until
-// those have run. A timer that no event has set is a job, such as an hourly announcement, which jobs.cjs reports and
-// pauses. The timers with which packages keep their connections and caches are left alone.
+// A timer that an event has set, such as one that ends a poll, is counted: at a deploy, the old process stays for
+// those. A timer that no event has set is a job, such as an hourly announcement, which jobs.cjs reports and pauses.
+// The timers with which packages keep their connections and caches are left alone.
 'use strict';
 
 const path = require('node:path');
 const timers = require('node:timers');
 const promises = require('node:timers/promises');
 const { caller, isProgram } = require('./caller.cjs');
-const { cause, inEvent } = require('./events.cjs'); // events.cjs must take the original setTimeout before it is hooked
+// events.cjs must take the original setTimeout before it is hooked.
+const { cause, current, inEvent } = require('./events.cjs');
 const { reportJob, runJob } = require('./jobs.cjs');
 const { notePause } = require('./work.cjs');
 
@@ -31,6 +32,8 @@ const SHARED = /\/node_modules\/[^/]*(?:long-timeout|agenda|giveaways)/;
  * are recognised without the cost of a stack.
  */
 const NEVER_MS = 2 ** 31 - 17;
+/** How soon a timer has to be due for a drain to wait for it. */
+const LONGEST_TIMER_MS = 10_000;
 /** How many frames of a stack are needed to get from the function caller to the code that sets a timer. */
 const DEPTH = 5;
 
@@ -48,18 +51,33 @@ const foreign = new WeakSet();
 const ticks = new WeakSet();
 /** @type {Set<string>} the files of the SHARED schedulers that have a job */
 const sharing = new Set();
-/** @type {Set<Timer>} the timers that events have set, including some that have ended */
-const begun = new Set();
+/**
+ * The timers that events have set, including some that have ended. dueAt is by performance.now().
+ * @type {Map<Timer, { event?: import('./events.cjs').RunningEvent, dueAt: number }>}
+ */
+const begun = new Map();
 /** The size of `begun` above which the timers that have ended are removed from it. */
 let sweepAt = 0;
 
 /** Returns how many of the timers that events have set are pending, and forgets the others. */
 function countTimers() {
-  for (const timer of begun) {
+  for (const timer of begun.keys()) {
     if (timer._destroyed) begun.delete(timer);
   }
   sweepAt = 2 * begun.size;
   return begun.size;
+}
+
+/** Returns in how many milliseconds the last of the timers that a drain waits for is due, or 0 if there is none. */
+function timersDueIn() {
+  const now = performance.now();
+  let last = 0;
+  countTimers();
+  for (const { event, dueAt } of begun.values()) {
+    // The node decides by itself how long it waits for an open event. A timer that is overdue has yet to run.
+    if (!event?.open && dueAt - now <= LONGEST_TIMER_MS) last = Math.max(last, Math.ceil(dueAt - now), 1);
+  }
+  return last;
 }
 
 /**
@@ -92,8 +110,9 @@ function findOrigin(args, repeats) {
  */
 function note(timer, ms, { file, job, repeats }) {
   if (!repeats && isProgram(file)) notePause(timer, ms, path.basename(file));
+  const dueAt = repeats ? Infinity : performance.now() + (Number(ms) || 0);
   if (job) reportJob(file, repeats ? undefined : timer);
-  else if (begun.add(timer).size > sweepAt) countTimers();
+  else if (begun.set(timer, { event: current(), dueAt }).size > sweepAt) countTimers();
   return timer;
 }
 
@@ -188,4 +207,4 @@ function watchTimers() {
   if (promises.scheduler) hook(promises.scheduler, 'wait', sleep);
 }
 
-module.exports = { NEVER_MS, countTimers, watchTimers };
+module.exports = { NEVER_MS, countTimers, timersDueIn, watchTimers };

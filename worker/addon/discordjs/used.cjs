@@ -11,9 +11,10 @@ const INTERVAL_MS = 1000;
 const waits = new WeakSet();
 let reportedAt = -Infinity;
 
-function reportUsed() {
+/** @param {{ isAutocompletion: boolean } | undefined} event has caused the use */
+function reportUsed(event) {
   const now = performance.now();
-  if (now - reportedAt < INTERVAL_MS) return;
+  if (now - reportedAt < INTERVAL_MS || event?.isAutocompletion) return;
   reportedAt = now;
   link.send({ op: 'used' });
 }

@@ -6,10 +6,10 @@
 // the new process runs, and this file passes those on to the waits alone.
 'use strict';
 
-const { caller } = require('./caller.cjs');
+const { caller, isInNewPromise } = require('./caller.cjs');
 const { RunningEvent, current, inEvent } = require('./events.cjs');
 const { callListeners, withhold } = require('./listeners.cjs');
-const { addWait, reportUsed } = require('./used.cjs');
+const { addWait, isWait } = require('./used.cjs');
 const { noteWaitForEvent } = require('./work.cjs');
 
 /** @typedef {import('node:events').EventEmitter} Emitter */
@@ -72,9 +72,10 @@ class Listeners {
     const isLikeStanding = !ofLibrary && this.#sources.has(source);
     if (event && !isLikeStanding) {
       this.#added.set(listener, { event, brief });
-      if (!ANSWERS.test(String(name))) return;
-      reportUsed();
-      if (!ofLibrary) addWait(listener); // a collector's listeners see every message, so their calls show no use
+      // A collector's listeners see every message, so their calls show no use.
+      if (ofLibrary || !ANSWERS.test(String(name))) return;
+      addWait(listener);
+      event.beginWait(listener, true);
       return;
     }
     // All listeners of events.once have the same text, and so have all functions that resolve a promise.
@@ -122,23 +123,29 @@ function watchWaits(emitter) {
     /** @type {AddListener} */
     emitter[method] = (name, listener) => {
       add.call(emitter, name, listener);
-      if (ANSWERS.test(String(name))) current()?.makeFinal();
       if (!NO_EVENT.test(String(name))) noteWaitForEvent();
       listeners.note(name, listener, inEvent() ? current() : undefined);
+      if (ANSWERS.test(String(name))) current()?.makeFinal();
       return emitter;
     };
   }
 }
 
 /**
- * Notes each collector that an event makes as a wait.
+ * Notes each collector that an event makes as a wait. Code awaits a collector by listening to it from a new promise, as
+ * awaitMessages, events.once and `for await` do.
  * @param {Emitter} collectors the prototype of Collector
  */
 function watchCollectors(collectors) {
   const add = collectors.on;
   /** @type {AddListener} */
   collectors.on = function (name, listener) {
-    if (inEvent()) addWait(this); // every collector comes here, since its constructor listens to `end`
+    const event = inEvent() ? current() : undefined;
+    if (event) { // every collector comes here, since its constructor listens to `end`
+      if (!isWait(this)) add.call(this, 'end', () => event.endWait(this));
+      addWait(this);
+      event.beginWait(this, isInNewPromise());
+    }
     return add.call(this, name, listener);
   };
 }

@@ -174,6 +174,49 @@ async def ask_twice():
         kept.append(asyncio.ensure_future(bot.wait_for("typing")))
 
 
+async def work_and_leave_a_view():
+    menu = make_view("stop", timeout=600)
+    await bot.get_channel(20).send("thinking", view=menu)
+    say("shown")
+    await work()
+    return menu
+
+
+async def work_with_stop_button():
+    (await work_and_leave_a_view()).stop()
+
+
+async def ask_and_work():
+    await ask()
+    say("answered")
+    await work()
+
+
+async def timers_that_do_not_count():
+    bot.loop.call_later(600, begin_work)
+    bot.loop.call_later(9, threading.Event().set)  # as a package's would be
+
+
+async def sleep_in_listener():
+    await asyncio.sleep(9)
+
+
+async def close_with_callback():
+    kept.append(bot.loop.call_later(10, begin_work))
+
+
+async def close_with_coroutine():
+    kept.append(bot.loop.call_later(10, asyncio.create_task, bot.get_channel(20).delete()))
+
+
+async def close_when_finished():
+    bot.loop.call_later(0.01, lambda: kept.append(asyncio.create_task(sleep_in_listener())))
+
+
+async def cancel_closing():
+    kept.pop().cancel()
+
+
 async def pass_a_second():
     await asyncio.sleep(1.05)
 
@@ -186,6 +229,12 @@ async def on_ready():
     bot.add_view(make_view("a"))
     bot.add_listener(nothing, "on_webhooks_update")
     kept.append(asyncio.ensure_future(bot.wait_for("typing")))
+
+
+@bot.listen()
+async def on_interaction(interaction):
+    if interaction.type.value == 4:  # py-cord's own listener for an autocompletion does this
+        await bot.wait_for("interaction")
 
 
 @bot.listen()

@@ -53,6 +53,8 @@ class Node:
         self.hazards = []
         self.findings = []  # each a kind, and what it names
         self.final = set()  # the events that must not run again
+        self.works = {}  # what was last said of each of them
+        self.timers = asyncio.Queue()  # how soon they are due
         self.keyed = 0  # how often the program has said that it asks for the keys of its events
         self.idle = asyncio.Queue()  # positions
         self.caught = []  # the messages with that op
@@ -109,6 +111,9 @@ class Node:
             report = json.loads(line)
             if report["op"] == "final":
                 self.final.add(report["event"])
+                self.works[report["event"]] = report["works"]
+            elif report["op"] == "timers":
+                self.timers.put_nowait(report["due_in_ms"])
             elif report["op"] == "keyed":
                 self.keyed += 1
             elif report["op"] == "caught":

@@ -1,5 +1,8 @@
-"""Obeys the botnode node's orders during a deploy in which the new process starts while this one still runs.
+"""Obeys the botnode node's orders during a deploy.
 
+"drain" says that this process is about to be stopped: it keeps reporting when its events' timers are due.
+
+The other orders come only if the new process starts while this one still runs.
 "pause" comes before the new process starts: this one holds its periodic jobs and closes its ports, so that the two
 don't collide. "resume" undoes that if the new process has failed. "linger" says that the new process has taken over:
 this one stays paused, finishes its open conversations with users, and keeps reporting how many are left.
@@ -21,6 +24,8 @@ POLL = 0.25
 # How long a pause waits for the runs of jobs that are under way, and how often it checks them, in seconds.
 TICK_TIMEOUT = 1.0
 TICK_POLL = 0.02
+# How often a draining process reports its timers, in seconds.
+TIMERS_POLL = 0.1
 
 
 class Deploy:
@@ -38,9 +43,19 @@ class Deploy:
         link.on_order = self._take
 
     def _take(self, order: str) -> None:
+        if order == "drain":
+            threading.Thread(target=self._report_timers, name="botnode drain", daemon=True).start()
+            return
         self._orders.put(order)
         if self._thread.ident is None:
             self._thread.start()
+
+    def _report_timers(self) -> None:
+        while True:
+            delays = [0]
+            self._in_loop(lambda: delays.append(timers.due_in_ms()))
+            self._link.send("timers", due_in_ms=max(delays))
+            time.sleep(TIMERS_POLL)
 
     def _run(self) -> None:
         while True:

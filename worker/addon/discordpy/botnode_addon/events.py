@@ -41,7 +41,8 @@ class Event:
 
     __slots__ = (
         "tracker", "pos", "key", "mode", "calls", "deadline", "overdue", "requests", "pending", "on_rest", "output",
-        "own_tasks", "serves_queue", "waits_for_users", "had_late_error",
+        "own_tasks", "serves_queue", "waits_for_users", "had_late_error", "is_autocompletion", "awaited_users",
+        "on_finish",
     )
 
     def __init__(self, tracker: Tracker, mark: dict[str, Any]) -> None:
@@ -61,6 +62,9 @@ class Event:
         self.own_tasks: set[asyncio.Future[Any]] | None = None  # the program's own tasks that keep the event open
         self.serves_queue = False  # one of them has begun to wait for more work, so they keep it open no longer
         self.had_late_error = False  # an error was logged for the event after it had finished
+        self.is_autocompletion = False
+        self.awaited_users = 0  # the waits for a user that are awaited now
+        self.on_finish: dict[object, Callable[[], None]] | None = None  # is called before the event is reported
 
     def enter(self) -> None:
         """Keeps the event open until the matching exit."""
@@ -125,6 +129,8 @@ class Tracker:
         """Marks an event as finished. It is reported at once, unless may_wait is set or a report has just been sent."""
         event.mode = DONE
         self._running.pop(event.pos, None)
+        while event.on_finish:
+            event.on_finish.popitem()[1]()
         if self.stopped:  # a report that is delayed would reach the node after the next login
             return
         self._finished.append(event.pos)
@@ -154,7 +160,7 @@ class Tracker:
     def make_final(self, event: Event, exits: bool = False, **cause: str) -> None:
         """Tells the node that an event must not run again in the next process, however this run ends."""
         if event.mode == RUN:
-            self._link.send("final", event=event.pos, exits=exits, **cause)
+            self._link.send("final", event=event.pos, exits=exits, works=not event.awaited_users, **cause)
 
     def exit(self, event: Event, error: SystemExit) -> None:
         """Is called when an event ends the process. The event must not run again, or it would end the next one too."""

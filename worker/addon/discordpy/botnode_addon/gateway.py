@@ -29,6 +29,7 @@ from .standby import Standby
 # The type of the pseudo-event that carries an order of the node.
 ORDER = "BOTNODE"
 INTERACTION = "INTERACTION_CREATE"
+AUTOCOMPLETION = 4  # a type of interaction
 
 # The library's events at which a program starts its own work. A standby, which is a spare process that waits to take
 # over, puts them off. "connect" isn't among them, since py-cord registers its commands there.
@@ -82,11 +83,16 @@ class Gateway:
             parse()
             self._follow_start(name, data)
         elif mark["mode"] == RUN:
-            self._run(Event(self.tracker, mark), [parse])
+            self._run(self._new_event(name, data, mark), [parse])
         elif mark.get("replay"):
             _within(Event(self.tracker, mark), [partial(replay, self._state, data, parse)])
         else:
-            self._update_cache(Event(self.tracker, mark), name, parse)
+            self._update_cache(self._new_event(name, data, mark), name, parse)
+
+    def _new_event(self, name: str, data: Any, mark: dict[str, Any]) -> Event:
+        event = Event(self.tracker, mark)
+        event.is_autocompletion = (name == INTERACTION) and (data.get("type") == AUTOCOMPLETION)
+        return event
 
     def stop(self) -> None:
         """Is called when the client closes."""

@@ -53,7 +53,7 @@ class Link:
         self.on_open: Callable[[], None] = lambda: None
         # Is called when the node has answered "leave" with "left": the process has no events left, and may stop.
         self.on_left: Callable[[], None] = lambda: None
-        # Takes the orders pause, resume and linger during a deploy. It is None if the process can't obey them.
+        # Takes the orders drain, pause, resume and linger during a deploy. It is None if the process can't obey them.
         self.on_order: Callable[[str], None] | None = None
         # Is called before each report of finished events.
         self.before_done: Callable[[], None] | None = None
@@ -96,7 +96,7 @@ class Link:
                 return
             try:
                 conn, lines = self._upgrade()
-                process = {"process": reports.process()} if self.on_order else {}
+                process = {"process": reports.process(), "tells_timers": True} if self.on_order else {}
                 conn.sendall(_line("hello", {**self._hello, **process, **self.describe_client()}))
                 welcome = json.loads(lines.readline() or "{}")
                 if welcome.get("op") != "welcome":
@@ -190,7 +190,7 @@ class Link:
                     self._begin_notes(message.get("path"))
                 elif op == "stop":  # no supervisor can signal a child alone
                     os.kill(os.getpid(), signal.SIGTERM)
-                elif op in ("pause", "resume", "linger") and self.on_order:
+                elif op in ("drain", "pause", "resume", "linger") and self.on_order:
                     self.on_order(op)
         except (OSError, ValueError):
             pass  # a broken link ends like a closed one

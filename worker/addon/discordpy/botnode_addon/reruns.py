@@ -8,31 +8,27 @@ process too.
 
 from __future__ import annotations
 
+import asyncio
 import os
 import signal
 import sys
-from typing import Any
+from typing import Any, Awaitable
 
-from .events import current, own_event
+from .events import Event, current, own_event
 from .patch import around, find
 
 # What a listener calls in order to wait for a user. Each library has some of these.
-_WAITS = (
-    "Client.wait_for",
-    "ui.View.wait",
-    "ui.LayoutView.wait",
-    "ui.Modal.wait",
-    "state.ConnectionState.store_view",
-    "state.ConnectionState.store_modal",
-)
+_WAITS = ("Client.wait_for", "ui.View.wait", "ui.LayoutView.wait", "ui.Modal.wait")
+# What shows the user something to answer, and lets the listener go on.
+_MENUS = ("state.ConnectionState.store_view", "state.ConnectionState.store_modal")
 
 
 def watch(package: Any) -> None:
     """Hooks the ways to wait for a user, and those to end the process without an exception."""
-    for path in _WAITS:
+    for path in (*_WAITS, *_MENUS):
         if find(package, path):
             owner, _, name = path.rpartition(".")
-            around(find(package, owner), name)(_wait)
+            around(find(package, owner), name)(_wait if path in _WAITS else _show_menu)
     around(os, "_exit")(_exit)
     around(os, "kill")(_kill)
     around(os, "execv")(_exec)
@@ -53,6 +49,24 @@ def event_key(client: Any) -> str | None:
 
 
 def _wait(original: Any, /, *args: Any, **kwargs: Any) -> Any:
+    waiting = original(*args, **kwargs)
+    event = own_event()
+    return _await_user(event, waiting) if event else waiting
+
+
+async def _await_user(event: Event, waiting: Awaitable[Any]) -> Any:
+    event.awaited_users += 1
+    event.tracker.make_final(event)
+    try:
+        return await waiting
+    finally:
+        event.awaited_users -= 1
+        # A task is also cancelled when the program stops, and its listener doesn't go back to work then.
+        if not isinstance(sys.exc_info()[1], (asyncio.CancelledError, GeneratorExit)):
+            event.tracker.make_final(event)
+
+
+def _show_menu(original: Any, /, *args: Any, **kwargs: Any) -> Any:
     if event := own_event():
         event.tracker.make_final(event)
     return original(*args, **kwargs)
@@ -67,6 +81,7 @@ def _exit(original: Any, status: int) -> None:
 def _kill(original: Any, pid: int, number: int) -> None:
     event = own_event()
     if event and pid == os.getpid() and number == signal.SIGINT:
+        event.awaited_users += 1  # so that the end that it has asked for doesn't count as its interruption
         event.tracker.make_final(event)
     original(pid, number)
 

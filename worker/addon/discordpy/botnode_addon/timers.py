@@ -17,13 +17,14 @@ import contextlib
 import functools
 import math
 import sys
+import time
 import weakref
 from asyncio.tasks import sleep as real_sleep
 from contextvars import Context, ContextVar, copy_context
 from typing import Any, Awaitable, Iterator
 
 from . import pause
-from .events import own_event
+from .events import RUN, Event, current, own_event
 from .origin import by_event
 from .patch import around, find
 from .program import is_program
@@ -40,10 +41,13 @@ _BOOKKEEPING = ("discard", "remove", "exit", "_check_later")
 ended: weakref.WeakSet[Any] = weakref.WeakSet()
 
 _before_pause: weakref.WeakSet[Any] = weakref.WeakSet()  # the tasks that existed when the last pause began
-_pending: set[object] = set()  # the sleeps and loops that events have begun
+# The sleeps and loops that events have begun, each with its event, and with when it ends by time.monotonic.
+_pending: dict[object, tuple[Event | None, float]] = {}
 # The places in the source at which the running code, or the code that has started it, has set timers.
 _places: ContextVar[frozenset[object]] = ContextVar("botnode_places", default=frozenset())
 
+# How soon a timer has to be due for a drain to wait for it, in seconds.
+LONGEST_TIMER = 10.0
 # How long the node waits for an event of a backlog. A command that sleeps no longer may yet save what it has read.
 LONGEST_WORK = 5.0
 # How long the sleeps and timers that lead to some code may last in all, in seconds. Later code is in the background.
@@ -76,7 +80,7 @@ async def sleep(delay: float, *args: Any, **kwargs: Any) -> Any:
     if by_event():
         if (code.co_name in _DELETIONS) or not in_discord_library(caller):
             _pause_in_event(delay)
-        return await (counted(sleeping) if own or code.co_name in _DELETIONS else sleeping)
+        return await (counted(sleeping, delay) if own or code.co_name in _DELETIONS else sleeping)
     place = (code, caller.f_lasti)
     is_retry_of_loop = code.co_name == _RETRY and "/ext/tasks/" in code.co_filename
     # The other sleeps of the Discord library are a part of a request, as for a rate limit.
@@ -139,13 +143,13 @@ def logging_in() -> Iterator[None]:
         _logging_in.discard(task)
 
 
-async def counted(timer: Awaitable[Any]) -> Any:
+async def counted(timer: Awaitable[Any], delay: float = math.inf) -> Any:
     """Awaits a sleep or a loop that an event has begun, and counts it as pending meanwhile."""
-    _pending.add(timer)
+    _pending[timer] = (current.get(), time.monotonic() + delay)
     try:
         return await timer
     finally:
-        _pending.remove(timer)
+        del _pending[timer]
 
 
 def count() -> int:
@@ -153,11 +157,30 @@ def count() -> int:
     return len(_pending) + sum(by_event(timer._context) for timer in own_timers())
 
 
+def due_in_ms() -> int:
+    """Returns how soon the last of the timers that a drain waits for is due, or 0 if there is none."""
+    timers = [*_pending.values()]
+    for timer in _all_timers():
+        # The coroutine may be the library's, as in call_later(5, asyncio.create_task, channel.delete()).
+        is_own = _own_code(timer) or any(map(asyncio.iscoroutine, timer._args or ()))
+        if is_own and by_event(timer._context):
+            timers.append((timer._context.get(current), timer.when()))
+    now = time.monotonic()
+    # The node decides by itself how long it waits for a running event. A timer that is overdue has yet to run.
+    delays = [due - now for event, due in timers if (event is None) or (event.mode != RUN)]
+    return max((max(math.ceil(delay * 1000), 1) for delay in delays if delay <= LONGEST_TIMER), default=0)
+
+
 def own_timers() -> list[Any]:
-    """Returns the pending timers that the program has set with call_later and call_at. With uvloop there are none."""
+    """Returns the pending timers that the program has set with call_later and call_at."""
+    return [timer for timer in _all_timers() if _own_code(timer)]
+
+
+def _all_timers() -> list[Any]:
+    """Returns the running event loop's timers. With uvloop there are none."""
     loop = asyncio.get_running_loop()
     handles = [*getattr(loop, "_scheduled", ()), *getattr(loop, "_ready", ())]
-    return [handle for handle in handles if isinstance(handle, asyncio.TimerHandle) and _own_code(handle)]
+    return [handle for handle in handles if isinstance(handle, asyncio.TimerHandle)]
 
 
 def hold() -> None:

@@ -8,8 +8,10 @@ from __future__ import annotations
 
 import math
 import time
+from contextvars import copy_context
 from typing import Any
 
+from .events import RUN, current, own_event
 from .imports import after_import
 from .link import Link
 from .origin import by_event
@@ -48,11 +50,23 @@ class Usage:
 
     def _store_view(self, original: Any, state: Any, /, view: Any, *args: Any, **kwargs: Any) -> Any:
         # A view without a timeout may be a panel that nobody is using now. It counts when it is clicked.
-        if isinstance(view, self._modal) or (view.timeout is not None):
+        if isinstance(view, self._modal):
             self._report()
+        elif view.timeout is not None:
+            self._open_menu(view)
         elif (not by_event()) and view.is_persistent():
             self._persistent.add(type(view))
         return original(state, view, *args, **kwargs)
+
+    def _open_menu(self, view: Any) -> None:
+        """A view such as a Stop button beside a slow answer is an open menu only if it outlasts its event."""
+        event = own_event()
+        if (event is None) or (event.mode != RUN):
+            self._report()
+            return
+        context = copy_context()  # the event may finish in any context
+        event.on_finish = event.on_finish or {}
+        event.on_finish[view] = lambda: None if view.is_finished() else context.copy().run(self._report)
 
     def _click(self, original: Any, view: Any, /, *args: Any, **kwargs: Any) -> Any:
         if not ((type(view) in self._persistent) and view.is_persistent()):
@@ -77,6 +91,9 @@ class Usage:
     def _report(self) -> None:
         """Reports a use, if an event has caused the running code and no report has just been sent."""
         now = time.monotonic()
+        event = current.get()
+        if event and event.is_autocompletion:  # py-cord waits there for the user's next key
+            return
         if by_event() and (now >= self._reported_at + REPORT_INTERVAL):
             self._reported_at = now
             self._link.send("used")
