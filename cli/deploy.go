@@ -161,7 +161,7 @@ func (a deployCommands) deploy() *cobra.Command {
 			return nil, err
 		}
 		if o.Migrate != "" {
-			r.migration = &migrationLog{printer: n.printer, noReplay: r.restart.noReplay}
+			r.migration = &migrationLog{printer: n.printer, absence: r.restart.absence}
 		}
 		r.restart.cure = "; `botnode rollback` goes back now"
 		result, err := r.follow(ctx, *watch)

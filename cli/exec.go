@@ -38,7 +38,7 @@ func (a *app) execCommand() *cobra.Command {
 		},
 	}
 	c.Flags().SetInterspersed(false) // without --, the flags after the program are still the program's
-	stop := c.Flags().Bool("stop", false, "stop the bot while the command runs; its events wait")
+	stop := c.Flags().Bool("stop", false, "stop the bot while the command runs; slash commands wait")
 	release := c.Flags().Uint64("release", 0,
 		"run in release `N`, even if that was rolled back; implies --stop (default: the current release)")
 	return a.remote(c, 0, func(ctx context.Context, client *api.Client, args []string) error {

@@ -202,12 +202,12 @@ var workerFlags = []flagDef{
 		usage: "at a deploy, start the new worker process beside the old one: no pause, and menus and music go on. " +
 			"Only for a bot that " + status.SecondProcessCondition},
 	{scope: scopeStart | scopeRun, name: "worker-load-timeout", value: "DURATION", def: worker.DefaultLoadTimeout,
-		usage: "how long events wait for a new worker process that has logged in and is still loading; 0 for no wait"},
+		usage: "how long slash commands wait for a new worker process that is still loading; 0 for no wait"},
 	{scope: scopeStart | scopeRun, name: "worker-pace", def: true,
-		usage: "keep events apart that have waited for the worker, so that commands don't run at the same time"},
+		usage: "keep commands apart that have waited for the worker, so that they don't run at the same time"},
 	{scope: scopeStart | scopeRun, name: "worker-replay", value: "WHICH", def: link.ReplayCurrent,
-		usage: "which of the events that came while the bot was away reach its listeners: current (those that no " +
-			"later event has superseded), all (for counting games, bridges and logs), or none (as under pm2)"},
+		usage: "which of the events that came while the bot was away reach its listeners: current (slash " +
+			"commands whose users still wait, and payments), all (for bridges and logs), or none (as under pm2)"},
 	{scope: scopeStart | scopeRun, name: "worker-restart-blocked", def: false,
 		usage: "restart a worker whose event loop has been blocked for 5m, or for --worker-event-timeout if that is " +
 			"longer, even if no standby or earlier release can serve"},

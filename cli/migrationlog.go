@@ -16,19 +16,17 @@ type migrationLog struct {
 	node   string // the node that was last seen to have the migration
 	after  uint64 // see api.ExecOutput.Next
 	isOver bool
-	// noReplay is api.Worker.NoReplay.
-	noReplay bool
+	// absence is the result of absenceText.
+	absence string
 }
 
 // show prints the new output of a release's migration. Output that can't be fetched is left out: the node may be dead,
 // and the release's state tells the outcome.
 func (l *migrationLog) show(ctx context.Context, c *api.Client, r api.Release) {
 	if r.MigrationNode != l.node {
-		*l = migrationLog{printer: l.printer, node: r.MigrationNode, noReplay: l.noReplay}
-		if l.node != "" && l.noReplay {
-			l.printf("%s: migrating; the bot's events are %s\n", visible(l.node), noReplayText)
-		} else if l.node != "" {
-			l.printf("%s: migrating; the bot's events wait\n", visible(l.node))
+		*l = migrationLog{printer: l.printer, node: r.MigrationNode, absence: l.absence}
+		if l.node != "" {
+			l.printf("%s: migrating; %s\n", visible(l.node), l.absence)
 		}
 	}
 	if l.node == "" || l.isOver {

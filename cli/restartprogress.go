@@ -51,8 +51,8 @@ type restartProgress struct {
 	*printer
 	// cure is advice that is appended to each reminder that no process serves. By default it names the logs.
 	cure string
-	// noReplay is api.Worker.NoReplay.
-	noReplay bool
+	// absence is the result of absenceText.
+	absence string
 	// isFirstStart is api.Worker.BeforeFirstLogin.
 	isFirstStart bool
 
@@ -62,12 +62,28 @@ type restartProgress struct {
 	waitEndsAt time.Time // when the wait for a quiet moment ends at the latest
 }
 
-// noReplayText says what becomes of the events that come while no process runs, if api.Worker.NoReplay is set.
-const noReplayText = "skipped, because worker_replay is none"
+// absenceText says what becomes of the commands and events that come while no process runs.
+func absenceText(w *api.Worker) string {
+	switch {
+	case w.NoReplay:
+		return "commands fail, and events are " + skippedText(w)
+	case w.ReplaysAll:
+		return "commands and events wait for the new process"
+	}
+	return "slash commands wait for the new process, and other events are " + skippedText(w)
+}
+
+// skippedText says why the events of an absence call no listener.
+func skippedText(w *api.Worker) string {
+	if w.NoReplay {
+		return "skipped, because worker_replay is none"
+	}
+	return "skipped, as under pm2"
+}
 
 // showWorker is show for the restart in a worker's status.
 func (p *restartProgress) showWorker(w *api.Worker) {
-	p.noReplay = w.NoReplay
+	p.absence = absenceText(w)
 	p.isFirstStart = w.BeforeFirstLogin
 	p.show(w.Restart)
 }
@@ -77,10 +93,7 @@ func (p *restartProgress) pauseText() string {
 	if p.isFirstStart {
 		return "no process serves yet: the bot gets no events from before its first login"
 	}
-	if p.noReplay {
-		return "no process serves: until the new one has logged in, commands fail, and events are " + noReplayText
-	}
-	return "no process serves: users are waiting for the new one, and their events are kept"
+	return "no process serves: " + p.absence
 }
 
 // show prints a line if there is news. step is nil while nothing is being replaced.

@@ -88,7 +88,7 @@ func (r *rollout) readReplay(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
 	w, _ := r.client.Worker().Status(ctx) // there may be no worker yet
-	r.restart.noReplay = w.NoReplay
+	r.restart.absence = absenceText(&w)
 	r.restart.isFirstStart = w.BeforeFirstLogin
 }
 

@@ -28,9 +28,9 @@ func (a workerCommands) stop() *cobra.Command {
 		Long: "The bot finishes the events that it has, and gets SIGTERM. Its open menus and music end. " +
 			"It stays stopped through restarts of nodes, failovers and deploys, until `botnode resume`. " +
 			"The nodes keep running, and stay connected to Discord.\n\n" +
-			"Meanwhile a slash command, a click or a form gets a private notice, and is never run. " +
-			"Other events wait for the bot, up to the settings catch_up_time and catch_up_bytes, " +
-			"unless worker_replay is none. " +
+			"Meanwhile a slash command or a click gets a private notice, and is never run. " +
+			"Other events are skipped, except for payments. With worker_replay=all they wait for the bot, " +
+			"up to the settings catch_up_time and catch_up_bytes. " +
 			"To change the notice or the choice about events, run the command again.\n\n" +
 			"Returns when the bot's process has ended, and its replicated files are committed. " +
 			"Exits with 3 on timeout. The stop continues if the command is interrupted.",
@@ -38,7 +38,7 @@ func (a workerCommands) stop() *cobra.Command {
 	}
 	var o api.StopOptions
 	c.Flags().StringVar(&o.Notice, "notice", api.DefaultNotice, "the `TEXT` with which commands are answered")
-	c.Flags().BoolVar(&o.DropEvents, "drop-events", false, "drop the events that come while the bot is stopped")
+	c.Flags().BoolVar(&o.DropEvents, "drop-events", false, "drop all events that come while the bot is stopped")
 	c.Flags().Duration("timeout", 10*time.Minute, "how long to wait in all")
 	return a.remote(c, 0, func(ctx context.Context, client *api.Client, _ []string) error {
 		if strings.TrimSpace(o.Notice) == "" || len(o.Notice) > fsm.MaxNotice || !utf8.ValidString(o.Notice) {
@@ -93,7 +93,7 @@ func (a workerCommands) awaitStop(ctx context.Context, c *api.Client, version ui
 func (a workerCommands) resume() *cobra.Command {
 	c := &cobra.Command{
 		Use: "resume", Short: "Start the bot again after a stop", Args: exactly(),
-		Long: "Start the bot that `botnode stop` has stopped. It first gets the events that have waited for it. " +
+		Long: "Start the bot that `botnode stop` has stopped. " +
 			"A release that was deployed meanwhile begins its trial now.\n\n" +
 			"Returns when the new process is active. Exits with 1 if the new process exits first, " +
 			"with 5 if its release is rolled back, or with 3 on timeout. " +
@@ -139,11 +139,10 @@ func resumeText(w *api.Worker) string {
 	if w.Stop.DropsEvents {
 		return text + "the events of that time are dropped"
 	}
-	if w.NoReplay {
-		return text + "the events of that time are " + noReplayText
+	if !w.ReplaysAll {
+		return text + "the events of that time are " + skippedText(w)
 	}
-	text += "the bot first gets what has waited: " + plural.Of(int(waitingEvents(w)), "event") +
-		", except those that worker_replay skips"
+	text += "the bot first gets what has waited: " + plural.Of(int(waitingEvents(w)), "event")
 	if w.Stop.Lost > 0 {
 		text += fmt.Sprintf("; %d older ones didn't fit into the queue, and are lost", w.Stop.Lost)
 	}
@@ -183,8 +182,8 @@ func stopEffects(s style, w *api.Worker) []painted {
 	if stop.DropsEvents {
 		return append(lines, "other events are dropped")
 	}
-	if w.NoReplay {
-		return append(lines, "other events are "+noReplayText)
+	if !w.ReplaysAll {
+		return append(lines, visible("other events are "+skippedText(w)))
 	}
 	lines = append(lines, visible(fmt.Sprintf("other events wait (%d so far, %s); the newest are kept, up to %s or %s",
 		waitingEvents(w), bytesText(uint64(stop.QueueBytes)),

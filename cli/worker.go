@@ -71,10 +71,11 @@ func (a workerCommands) endLingering() *cobra.Command {
 
 func (a workerCommands) restart() *cobra.Command {
 	c := &cobra.Command{
-		Use: "restart", Short: "Restart the worker without losing events", Args: exactly(),
+		Use: "restart", Short: "Restart the worker at a quiet moment", Args: exactly(),
 		Long: "Start a new worker process from the bot's current files, for example to deploy a new version. " +
 			"The old process serves until no menu, form or question is in use, and then exits. " +
-			"Events wait until the new one has loaded, unless worker_replay is none. " +
+			"Slash commands wait until the new one has loaded, and other events are skipped until its login " +
+			"(see worker_replay). " +
 			"With worker_overlap it starts beside the old one.\n\n" +
 			"Returns when the new process is active. Exits with 1 if the new process exits first, " +
 			"or with 3 on timeout. The restart continues if the command is interrupted.",
@@ -215,10 +216,7 @@ func overlapText(w *api.Worker) string {
 	how := "the old and the new process overlap"
 	switch w.Overlap {
 	case api.OverlapNone:
-		how = "the old process exits before the new one starts, and events wait"
-		if w.NoReplay {
-			how = "the old process exits before the new one starts, and the events in between are " + noReplayText
-		}
+		how = "the old process exits before the new one starts; in between, " + absenceText(w)
 	case api.OverlapStart:
 		how = "the new process starts at once, and takes over when the old one has exited"
 	}

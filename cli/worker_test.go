@@ -260,7 +260,7 @@ func TestRestartTellsWhatItWaitsFor(t *testing.T) {
 			time.Sleep(pauseReminderEvery + time.Second)
 			b.ready(2)
 		}, "worker restart --wait 1h", 0, `^waiting for a quiet moment, at most 1h0m0s: a song .*--now`,
-			"\nno process serves: users are waiting", "\nusers have been waiting for 10s: .* hasn't logged in yet",
+			"\nno process serves: slash commands wait", "\nusers have been waiting for 10s: .* hasn't logged in yet",
 			"failed while no process ran: 3", "were cut off: 2")
 	})
 }

@@ -37,7 +37,7 @@ func (a workerCommands) show(w api.Worker) {
 	a.printf("requests after the event finished:  %d\ninteractions too old to answer:     %d\n", w.Late, w.Stale)
 	a.printf("interactions that botnode deferred: %d\n", w.Deferred)
 	a.printf("events that were interrupted:       %d\n", w.Interrupted)
-	a.printf("superseded events (worker_replay):  %d\n", w.Superseded)
+	a.printf("missed while away (worker_replay):  %d\n", w.Superseded)
 	a.printf("processes lost with their node:     %d\n", w.LostProcesses)
 	if w.Why != "" {
 		a.printf("%s\n", visible(w.LastUnplannedEnd()))

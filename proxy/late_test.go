@@ -30,10 +30,9 @@ func TestLateAnswers(t *testing.T) {
 		{"command", "defer get edit:v2", "v2"},
 		{"command", "defer edit:poll get", "poll"},
 		{"command", "defer delete", ""},
-		{"public", "reply:poll", "poll"},
-		{"public", "defer edit:a (follow:b)", "a (b)"},
-		{"public", "(reply:file) edit:a", "(afile)"},
-		{"public", "(defer) follow:a follow:b", "(a) b"},
+		{"command", "reply:poll", "poll"},
+		{"command", "defer edit:a (follow:b)", "a (b)"},
+		{"command", "(reply:file) edit:a", "(afile)"},
 		{"click", "ack (follow:a) edit:b", "b (a)"},
 		{"click", "update:file edit:a", "afile"},
 		{"click", "reply:a delete", "menu"},
@@ -74,8 +73,8 @@ func TestLateAnswers(t *testing.T) {
 func TestURLEncodedAnswers(t *testing.T) {
 	for _, c := range []struct{ kind, steps, want string }{
 		{"command", "reply:a&b+é", "a&b+é"},
-		{"public", "(reply:a) follow:b", "(a) b"},
-		{"public", "(defer) follow:a follow:b", "(a) b"},
+		{"command", "(reply:a) follow:b", "(a) b"},
+		{"command", "(defer) follow:a follow:b", "(a) b"},
 		{"click", "update:a", "a"},
 		{"click", "(defer) edit:a", "menu (a)"},
 		{"form", "reply:a edit:b", "b"},
@@ -98,11 +97,11 @@ func TestURLEncodedAnswers(t *testing.T) {
 func TestRequestsOfALateAnswer(t *testing.T) {
 	const edit, followUp = "callback GET PATCH", "callback GET PATCH POST DELETE"
 	for step, want := range map[string]string{
-		"defer": "callback GET", "reply:a": edit,
-		"(reply:a)": followUp, "reply:<@1>": followUp, "reply:tts": followUp, "reply:silent": followUp,
+		"(defer)": "callback GET", "(reply:a)": edit, "(reply:<@1>)": edit,
+		"reply:a": followUp, "(reply:tts)": followUp, "(reply:silent)": followUp,
 	} {
 		onLateBed(t, step, deferringWorker, func(l *lateBed) {
-			l.use("public")
+			l.use("command")
 			l.pass(tooLate)
 			l.answer(step)
 			l.finish()
@@ -193,31 +192,19 @@ func TestWhatIsNotDeferred(t *testing.T) {
 	}
 }
 
-func TestDeferralFollowsTheHistory(t *testing.T) {
-	onLateBed(t, "command", deferringWorker, func(l *lateBed) {
-		for _, c := range [][2]string{
-			{"(thinking)", "reply:a"}, {"thinking", "(reply:a)"}, {"(thinking)", "reply:a"}, {"(thinking)", "reply:a"},
-		} {
-			l.use("command")
-			l.pass(tooLate)
-			l.wantShown(c[0])
-			l.answer(c[1])
-			l.finish()
-		}
-	})
-}
-
-func TestRefusedAnswerChangesNoHistory(t *testing.T) {
-	onLateBed(t, "command", deferringWorker, func(l *lateBed) {
-		l.use("public")
-		l.pass(tooLate)
-		l.wantRefused("(reply:)", codeEmptyMessage)
-		l.answer("reply:a")
-		l.finish()
-		l.use("public")
-		l.pass(tooLate)
-		l.wantShown("thinking")
-	})
+// A command that has only answered in public so far may have an option for a private answer.
+func TestDeferralIsAlwaysPrivate(t *testing.T) {
+	for name, o := range map[string]lateOptions{"worker": deferringWorker, "client": deferringClient} {
+		onLateBed(t, name, o, func(l *lateBed) {
+			for _, answer := range []string{"reply:a", "reply:a", "(reply:a)"} {
+				l.use("command")
+				l.pass(tooLate)
+				l.wantShown("(thinking)")
+				l.answer(answer)
+				l.finish()
+			}
+		})
+	}
 }
 
 // A form whose process has ended would otherwise look as if it had been accepted.
@@ -239,13 +226,13 @@ func TestUnansweredDeferralIsWithdrawn(t *testing.T) {
 		"reply:": codeEmptyMessage, "(reply:)": codeEmptyMessage, "(follow:a)": codeUnknownWebhook,
 	} {
 		onLateBed(t, step, deferringWorker, func(l *lateBed) {
-			l.use("public")
+			l.use("command")
 			l.pass(10 * time.Second)
-			l.wantShown("thinking")
+			l.wantShown("(thinking)")
 			l.wantRefused(step, code)
 			l.finish()
 			l.pass(7 * time.Second)
-			l.wantShown(deferral.Unanswered)
+			l.wantShown("(" + deferral.Unanswered + ")")
 			l.answer("(defer) edit:a") // of a promise that the listener hasn't awaited
 			l.pass(time.Second)
 			l.wantShown("(a)")

@@ -242,13 +242,8 @@ func (l *lateBed) direct(method, route, body string) gjson.Result {
 	return gjson.Parse(w.Body.String())
 }
 
-// use begins an interaction in an empty channel, and has the worker run it. A "public" command has answered so before.
+// use begins an interaction in an empty channel, and has the worker run it.
 func (l *lateBed) use(kind string) {
-	if kind == "public" {
-		l.use("command")
-		l.answer("reply:earlier")
-		l.finish()
-	}
 	l.arrive(kind)
 	if l.program != nil {
 		l.awaitRun()
@@ -260,7 +255,7 @@ func (l *lateBed) arrive(kind string) {
 		_ = l.discord.DeleteMessage(l.channel, sim.ID(gjson.GetBytes(m, "id").Uint()))
 	}
 	number := map[string]int{
-		"command": 2, "public": 2, "click": 3, "autocomplete": 4, "form": 5, "menu's form": 5,
+		"command": 2, "click": 3, "autocomplete": 4, "form": 5, "menu's form": 5,
 	}[kind]
 	message := gjson.Parse("null")
 	if kind == "click" || kind == "menu's form" {

@@ -48,7 +48,7 @@ func TestClientAnswersAtALaggingNode(t *testing.T) {
 
 func TestOneOfTwoClientsAnswers(t *testing.T) {
 	onLateBed(t, "at two nodes", deferringClient, func(l *lateBed) {
-		l.use("public")
+		l.use("command")
 		l.pass(tooLate)
 		other, done := l.caller, make(chan struct{})
 		other.node = l.nodes[1]

@@ -108,15 +108,13 @@ func TestLateAnswerLeavesAUserInstallItsFollowUps(t *testing.T) {
 		noExternalApps bool
 		left           int
 	}{
-		{"public", "reply:<@1>", false, 5},
-		{"public", "reply:tts", false, 5},
-		{"public", "reply:silent", false, 5},
+		{"command", "(reply:tts)", false, 5},
+		{"command", "(reply:silent)", false, 5},
 		{"command", "(reply:a)", false, 5},
 		{"command", "reply:a", true, 5},
 		{"command", "defer edit:poll", true, 5},
-		// Only a follow-up shows these to the right people.
+		// Only a follow-up shows this to the right people.
 		{"command", "reply:a", false, 4},
-		{"public", "(reply:a)", false, 4},
 	} {
 		o := deferringWorker
 		o.noExternalApps = c.noExternalApps
@@ -137,7 +135,7 @@ func TestLateAnswerLeavesAUserInstallItsFollowUps(t *testing.T) {
 
 func TestOddBodiesAfterALateDeferral(t *testing.T) {
 	onLateBed(t, "invalid JSON, and a file alone", deferringWorker, func(l *lateBed) {
-		l.use("public")
+		l.use("command")
 		l.pass(tooLate)
 		l.answer("(defer)")
 		status, res := l.call("PATCH", l.original(), "{")

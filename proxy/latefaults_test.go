@@ -52,7 +52,7 @@ func (l *lateBed) interrupt(steps string, n int64, death bool) (point string) {
 // TestInterruptedDelivery: only a follow-up that is in flight when its node dies comes twice.
 func TestInterruptedDelivery(t *testing.T) {
 	cases := []struct{ kind, steps, want, twice string }{
-		{"public", "(reply:file)", "(file)", "(file) (file)"},
+		{"command", "(reply:file)", "(file)", "(file) (file)"},
 		{"click", "(defer) follow:a", "menu (a)", "menu (…) (a)"},
 		{"command", "(reply:file)", "(file)", ""},
 		{"command", "defer edit:a", "a", "… a"},
@@ -125,13 +125,13 @@ func TestNodeDiesWhileItDefers(t *testing.T) {
 	for _, point := range []string{"before commit", "before callback", "after callback"} {
 		onLateBed(t, point, deferringWorker, func(l *lateBed) {
 			l.faulty[0].dieAt(point)
-			l.arriveUnseen("click")
+			l.arriveUnseen("command")
 			l.pass(tooLate)
 			l.killNode()
 			l.restart()
 			l.wantRefused("edit:early", codeUnknownWebhook)
 			l.answer("(defer) edit:a")
-			l.wantShown("menu (a)")
+			l.wantShown("(a)")
 		})
 	}
 	onLateBed(t, "after it has overtaken another", byOrder, func(l *lateBed) {
@@ -166,6 +166,22 @@ func TestFailedDeferral(t *testing.T) {
 			l.t.Errorf("%d tries", tries.Load())
 		}
 		l.adopt(l.program.s.launch())
+		l.say(guildID(0), "next")
+		l.program.gets("run next")
+	})
+	onLateBed(t, "Discord refuses it, and then fails", deferringWorker, func(l *lateBed) {
+		for _, f := range l.faulty {
+			f.intercept(func(point string) error {
+				if point == "before callback" {
+					l.pass(tooLate)
+				}
+				return wait.That(point != "before GET", "down")
+			})
+		}
+		l.arriveUnseen("command")
+		l.pass(10 * time.Second)
+		l.adopt(l.program.s.launch())
+		l.pass(time.Second)
 		l.say(guildID(0), "next")
 		l.program.gets("run next")
 	})

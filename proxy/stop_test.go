@@ -25,8 +25,22 @@ func (l *lateBed) wantNoRun() {
 	l.want("interactions that were too old", l.node.worker().Stale, uint64(0))
 }
 
+// A notice would close the form, and its user would lose the text.
+func TestFormOfAStoppedBotStaysOpen(t *testing.T) {
+	onLateBed(t, "form", deferringWorker, func(l *lateBed) {
+		l.stop()
+		l.program.exit()
+		l.arrive("form")
+		l.pass(tooLate)
+		l.want("requests", l.requests(), "")
+		l.resume()
+		l.adopt(l.program.s.launch())
+		l.wantNoRun()
+	})
+}
+
 func TestCommandOfAStoppedBotGetsTheNoticeAndNoRun(t *testing.T) {
-	for kind, shown := range map[string]string{"command": "", "click": "menu ", "form": ""} {
+	for kind, shown := range map[string]string{"command": "", "click": "menu "} {
 		// The worker hasn't asked for deferrals, and gets the notices all the same.
 		onLateBed(t, kind, lateOptions{settings: link.Settings{}}, func(l *lateBed) {
 			l.stop()

@@ -93,6 +93,8 @@ type Worker struct {
 	BeforeFirstLogin bool `json:"before_first_login,omitempty"`
 	// NoReplay means that worker_replay is none, so a new process gets no event from before its login.
 	NoReplay bool `json:"no_replay,omitempty"`
+	// ReplaysAll means that worker_replay is all, so a new process gets every event from before its login.
+	ReplaysAll bool `json:"replays_all,omitempty"`
 	// Handover names a timer or a port that the active copy gives up when its successor starts, or is "".
 	Handover string `json:"handover,omitempty"`
 	// Restart says how far a restart has got. It is nil unless a restart is waiting for a quiet moment, or users are
@@ -153,7 +155,7 @@ type Worker struct {
 	// Interrupted counts the events that the end of a process has cut short, and that didn't run again. After the loss
 	// of a node it counts all events that may have been running there.
 	Interrupted uint64 `json:"interrupted"`
-	// Superseded counts the events that had waited for the worker, and that only updated its cache because of the
+	// Superseded counts the events that came while the worker was away, and that only updated its cache: see the
 	// setting worker_replay.
 	Superseded uint64 `json:"superseded"`
 }

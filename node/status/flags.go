@@ -91,12 +91,16 @@ func Settings(b *fsm.Bot, reports map[string]Report) (all []api.Setting) {
 	return all
 }
 
-// AddReplay notes whether a worker goes without a replay on any of its nodes. w may be nil.
+// AddReplay notes whether a worker has no replay on any of its nodes, or a full one. w may be nil.
 func AddReplay(w *api.Worker, settings []api.Setting) {
-	if w != nil {
-		w.NoReplay = slices.ContainsFunc(settings, func(s api.Setting) bool {
-			return s.Key == link.KeyReplay && s.Value == link.ReplayNone
+	has := func(replay string) bool {
+		return slices.ContainsFunc(settings, func(s api.Setting) bool {
+			return s.Key == link.KeyReplay && s.Value == replay
 		})
+	}
+	if w != nil {
+		w.NoReplay = has(link.ReplayNone)
+		w.ReplaysAll = has(link.ReplayAll)
 	}
 }
 

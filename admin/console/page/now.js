@@ -72,7 +72,7 @@ function node(n, st, bot) {
 }
 
 async function drain(id) {
-  if (await ask(`Drain ${id}?`, 'All its shards move to other nodes, and it gets none until you undrain it. No event is lost.', 'Drain')) {
+  if (await ask(`Drain ${id}?`, 'All its shards move to other nodes, and it gets none until you undrain it. A worker that runs there restarts on another node.', 'Drain')) {
     act('POST', path`/nodes/${id}/drain`, null, `${id} is drained`)
   }
 }

@@ -37,33 +37,33 @@ function condition(status, bot, worker) {
   return { state: 'up', text: `is up on ${places}` }
 }
 
-const skipped = 'Events that come while no process runs are skipped, because worker_replay is none.'
+/**
+ * missed says what becomes of the events that come while no process runs.
+ * @param {Worker} worker
+ */
+function missed(worker) {
+  if (worker.replays_all) return 'Events wait for it.'
+  const reason = worker.no_replay ? 'because worker_replay is none' : 'as under pm2'
+  return `Events that come while no process runs are skipped, ${reason}.`
+}
 
 const questions = {
-  restart: {
-    label: 'Restart', done: 'Restart requested',
-    detail: 'A new process takes over at a quiet moment. No event is lost.',
-    withoutReplay: `A new process takes over at a quiet moment. ${skipped}`,
-  },
+  restart: { label: 'Restart', done: 'Restart requested', detail: 'A new process takes over at a quiet moment.' },
   stop: {
     label: 'Stop', done: 'The bot is stopping',
-    detail: 'It stays stopped until you resume it. Events wait for it. A command gets a short notice, and never runs.',
-    withoutReplay: `It stays stopped until you resume it. A command gets a short notice, and never runs. ${skipped}`,
+    detail: 'It stays stopped until you resume it. A command gets a short notice, and never runs.',
   },
-  resume: {
-    label: 'Resume', done: 'The bot is starting',
-    detail: 'It starts again, and gets the events that have waited for it.',
-    withoutReplay: `It starts again. ${skipped}`,
-  },
+  resume: { label: 'Resume', done: 'The bot is starting', detail: 'It starts again.' },
 }
 
 /**
  * @param {Worker} worker
  * @param {keyof typeof questions} action
  */
-function button({ bot, no_replay: noReplay }, action) {
+function button(worker, action) {
+  const { bot } = worker
   const { label, done } = questions[action]
-  const detail = questions[action][noReplay ? 'withoutReplay' : 'detail']
+  const detail = `${questions[action].detail} ${missed(worker)}`
   const onclick = async () => {
     if (await ask(`${label} the bot?`, detail, label)) await act('POST', path`/worker/${action}?bot=${bot}`, {}, done)
   }
@@ -120,10 +120,11 @@ function figures(worker, errors) {
  * @param {Worker} worker
  * @returns {Content}
  */
-function stopped({ stop, unfinished, no_replay: noReplay }) {
+function stopped(worker) {
+  const { stop, unfinished } = worker
   if (!stop) return null
   const waiting = Math.max(unfinished - stop.notices, 0) // a command that got the notice never runs
-  const undropped = noReplay ? skipped : `Events wait for it: ${number(waiting)} so far.`
+  const undropped = worker.replays_all ? `Events wait for it: ${number(waiting)} so far.` : missed(worker)
   const events = stop.drops_events ? 'Events are dropped.' : undropped
   return h('p', { key: 'stop', 'data-stop': true },
     'Stopped at ', time(stop.since_ms), stop.by && ` by ${stop.by}`, '. ',

@@ -42,6 +42,7 @@
  * @property {{ step: string, for?: string, left_ms?: number, done?: number, parts?: number }} [restart]
  * @property {Stop} [stop]
  * @property {boolean} [no_replay]
+ * @property {boolean} [replays_all]
  * @property {number} unfinished
  * @property {number} crashes
  * @property {number} recent_crashes

@@ -49,7 +49,7 @@ export function worker(w) {
       w.overlap && row('Overlap at a deploy', `${w.overlap}: ${w.overlap_why}`),
       row('Restarts', number(w.version)),
       count('Lost events', w.lost), count('Interrupted events', w.interrupted),
-      count('Superseded events', w.superseded),
+      count('Events missed while away', w.superseded),
       count('Interactions too old to answer', w.stale),
       count('Interactions that botnode deferred', w.deferred), count('Errors in listeners', w.thrown),
       count('Events that timed out', w.timed_out), count('Requests after their event\'s end', w.late)),

@@ -15,7 +15,7 @@ import { number } from './text.js'
  */
 function restartButton(bot, { name }) {
   const onclick = async () => {
-    if (await ask(`Restart part ${name}?`, 'The other parts serve on. No event is lost.', 'Restart')) {
+    if (await ask(`Restart part ${name}?`, 'The other parts serve on.', 'Restart')) {
       await act('POST', path`/worker/restart?bot=${bot}`, { part: name }, `Restart of part ${name} requested`)
     }
   }
