@@ -197,6 +197,19 @@ func TestOnlySlashCommandsWaitForTheLoading(t *testing.T) {
 	}
 }
 
+func TestWithoutAnAddonOnlySlashCommandsWaitForTheWarmup(t *testing.T) {
+	r := newAbsence(usual)
+	r.Warmup = 2 * time.Second
+	p := r.loginWithoutAddon()
+	r.commitAll(slashCommand("command", 5), memberChats)
+	p.pass(time.Second)
+	early := r.ran()
+	p.pass(2 * time.Second)
+	if early != "MESSAGE_CREATE" || r.ran() != "MESSAGE_CREATE command" {
+		t.Errorf("%q ran during the warmup, and %q in all", early, r.ran())
+	}
+}
+
 func TestCrashDuringTheLoadingIsAFailedStart(t *testing.T) {
 	r := newAbsence(usual)
 	p := r.login(link.Message{Busy: true}, 0)

@@ -121,7 +121,7 @@ func (c *ClientCopy) follow(v *view) (more bool) {
 		return false
 	}
 	if !c.cursor.isFollowing() {
-		return c.startFollowing()
+		return c.startFollowing(c.host.Warmup)
 	}
 	waits := c.takePage(v, c.take)
 	if c.cursor.read > v.page.from {

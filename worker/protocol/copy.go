@@ -118,9 +118,9 @@ func (c *copyBase) haltIfEventsAreLost(v *view) bool {
 }
 
 // startFollowing starts the delivery of events once all of the copy's shards are ready, since libraries drop or reorder
-// events that come earlier. It reports whether this call has started the delivery.
-func (c *copyBase) startFollowing() bool {
-	if c.cursor.stage != awaitingShards || !c.connections.allAreReady(c.now(), c.host.Warmup) {
+// events that come earlier. It reports whether this call has started the delivery. warmup is as in Stream.isReady.
+func (c *copyBase) startFollowing(warmup time.Duration) bool {
+	if c.cursor.stage != awaitingShards || !c.connections.allAreReady(c.now(), warmup) {
 		return false
 	}
 	// The recent messages come first. They are muted: they fill the library's cache, and no listener is called.

@@ -58,7 +58,7 @@ func (d *delivery) follow(v *view) (more bool) {
 		return false
 	}
 	if !d.cursor.isFollowing() {
-		return d.startFollowing()
+		return d.startFollowing(0) // a worker's warmup counts as its loading
 	}
 	if v.me.State == fsm.CopyStarting && !v.hasActiveCopy() {
 		// This copy takes over in a moment, or when it has loaded. It needn't hold events until then.

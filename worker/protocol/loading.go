@@ -24,6 +24,9 @@ func (l *loading) set(inProgress bool, now Time) {
 
 // isLoading reports whether events have to wait for the program's loading now. The bot's owner can switch that off.
 func (l *lifecycle) isLoading() bool {
+	if !l.addons.reportEvents() { // nothing tells when its library is ready
+		return !l.connections.allAreReady(l.now(), l.host.Warmup)
+	}
 	return l.settings.LoadTimeoutMS > 0 && l.connections.anyIsLoading()
 }
 
