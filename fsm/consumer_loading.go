@@ -50,6 +50,9 @@ func (c *Consumer) Loaded() (Copy, bool) {
 	return Copy{}, false
 }
 
+// hasWorked reports whether the copy serves, and its program has got through its start.
+func (c *Copy) hasWorked() bool { return c.Serves() && !c.IsLoading }
+
 // noteStarted records that a copy's version and release have started, if the copy is active and has loaded.
 func (w *Worker) noteStarted(c *Consumer, cp *Copy) {
 	if cp.State != CopyActive || cp.IsLoading {

@@ -40,3 +40,12 @@ func TestCrashOfAnActiveCopyThatLoadsFailsItsDeploy(t *testing.T) {
 		t.Errorf("version %d has failed, want %d", failed, version)
 	}
 }
+
+// The program may be unable to reach its database from there.
+func TestWorkerThatCrashesWhileItLoadsLeavesItsNode(t *testing.T) {
+	b := plainBench(t)
+	b.must(offer(11, joe), crash(1, true), offer(2, mike), offer(11, joe), loading(11, true))
+	b.wantStarted("11 active")
+	b.must(offer(12, joe), crash(11, true))
+	b.wantStarted("2 starting")
+}

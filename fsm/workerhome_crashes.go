@@ -19,7 +19,7 @@ func (x reconciler) judgesCrashes(cp *Copy) bool {
 
 // noteRanWell records that a copy has worked on its node, unless its successor serves on another.
 func (x reconciler) noteRanWell(cp *Copy) {
-	if x.judgesCrashes(cp) && cp.Serves() && cp.Supervisor == x.Supervisor {
+	if x.judgesCrashes(cp) && cp.hasWorked() && cp.Supervisor == x.Supervisor {
 		x.b.Home.ranWell = runOf(cp)
 		x.b.Home.earlyCrashes = 0
 	}
@@ -59,7 +59,7 @@ func (x reconciler) judgeShortLife(cp *Copy, failedEarly bool) (stays bool) {
 	home := &x.b.Home
 	if x.hasJustMoved(cp) {
 		home.earlyCrashes++
-		stays = cp.Serves() && home.earlyCrashes < maxCrashesAfterMove
+		stays = cp.hasWorked() && home.earlyCrashes < maxCrashesAfterMove
 		if !stays {
 			home.recordFailedMove(cp, x.Why)
 		}
@@ -72,7 +72,7 @@ func (x reconciler) judgeShortLife(cp *Copy, failedEarly bool) (stays bool) {
 		home.earlyCrashes++
 	}
 	// If the program has failed on a preferred node too, both failures may have one cause. It then belongs there.
-	stays = cp.Serves() && home.earlyCrashes < maxEarlyCrashes && len(x.b.FailedMoves()) == 0
+	stays = cp.hasWorked() && home.earlyCrashes < maxEarlyCrashes && len(x.b.FailedMoves()) == 0
 	if !stays {
 		home.ranWell = run{}
 		home.earlyCrashes = 0

@@ -2,12 +2,13 @@ package protocol
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/events/deferral"
+	"github.com/botnode/botnode/internal/events/origin"
 	"github.com/botnode/botnode/worker/link"
 	"github.com/botnode/botnode/worker/lookahead"
 )
@@ -43,8 +44,10 @@ type absence struct {
 	// freshAt is the time of the last step in which the copy wasn't paused, and isPaused says whether it is now.
 	freshAt  int64
 	isPaused bool
-	// rerunUpTo is offerer.rerunUpTo as the copy's predecessor has left it.
+	// rerunUpTo is Supervisor.rerunUpTo as the copy's predecessor has left it.
 	rerunUpTo uint64
+	// hasWaitedBeside means that another copy has served since the login.
+	hasWaitedBeside bool
 	// count is how many events the copy hasn't run, and countCall the last proposal of that number.
 	count     uint64
 	countCall *Call
@@ -77,7 +80,7 @@ func (a *absence) noteLogin(o Origin) {
 // noteTakeover is called when the copy begins to serve. A standby has logged in long before, but the bot was away if
 // its predecessor has left older events.
 func (a *absence) noteTakeover(v *view) {
-	if !a.copy.life.startup.sawPredecessorServe {
+	if !a.hasWaitedBeside {
 		return
 	}
 	a.end.wall = a.host.at.Wall
@@ -91,8 +94,10 @@ func (a *absence) noteTakeover(v *view) {
 
 // observe is called in each step, before the copy takes events.
 func (a *absence) observe(v *view) {
-	if o := a.supervisor.offererOf(cmp.Or(a.copy.family.parent, a.copy).Ref); o != nil && !a.status.hasServed {
-		a.rerunUpTo = o.rerunUpTo
+	if !a.status.hasServed {
+		a.rerunUpTo = a.supervisor.rerunUpTo[a.Ref.Consumer]
+		anotherServes := slices.ContainsFunc(v.consumer.Copies, func(other fsm.Copy) bool { return other.Serves() })
+		a.hasWaitedBeside = a.hasWaitedBeside || (anotherServes && a.cursor.isSet())
 	}
 	now := journalPoint{v.bot.LastPos, a.host.at.Wall}
 	wasPaused := a.isPaused
@@ -138,6 +143,9 @@ func (a *absence) skipIfMissed(v *view, e *fsm.Entry) bool {
 
 // runsLate reports whether an event of an absence runs all the same. An interaction may still be too old for that.
 func (a *absence) runsLate(v *view, e *fsm.Entry) bool {
+	if !a.addons.reportEvents() && lookahead.ChangesGuild(e.Type) { // only a run can bring it into the cache
+		return e.Pos > a.guildsAt
+	}
 	if a.isRerun(v, e) || a.cannotWait(e) {
 		return true
 	}
@@ -145,13 +153,30 @@ func (a *absence) runsLate(v *view, e *fsm.Entry) bool {
 		return false
 	}
 	if in := a.interaction(e); in != nil { // the user of a click that was deferred sees nothing, and clicks again
-		return v.bot.Deferral(in.recordName).Type != deferral.DeferredUpdate
+		return in.Kind != origin.Component || v.bot.Deferral(in.recordName).Type == 0
 	}
 	return e.Type == discord.EventInteractionCreate || isPayment(e)
 }
 
 func isPayment(e *fsm.Entry) bool {
 	return strings.HasPrefix(e.Type, "ENTITLEMENT_") || strings.HasPrefix(e.Type, "SUBSCRIPTION_")
+}
+
+// noteReruns keeps, for the worker and each part, the journal's last position at which a copy with reruns was active.
+// If that copy's node is lost, no report tells which events it had begun.
+func (s *Supervisor) noteReruns(state *fsm.State) {
+	b := state.Bot(s.ref.Bot)
+	if b == nil {
+		return
+	}
+	hasReruns := s.settings.Reruns != link.RerunsAuto && s.settings.Reruns != link.RerunsNever
+	b.WorkerConsumers(func(c *fsm.Consumer) {
+		active, serves := c.Active()
+		hasAskedForKey := active.Allowance.Seq > 0 && active.Allowance.UpTo == 0 // it has given its allowance back
+		if serves && (hasReruns || hasAskedForKey) {
+			s.rerunUpTo[c.Name] = b.LastPos
+		}
+	})
 }
 
 // isRerun reports whether an earlier copy may have begun an event, and is known to have had reruns.
@@ -162,7 +187,7 @@ func (a *absence) isRerun(v *view, e *fsm.Entry) bool {
 
 // cannotWait reports whether the library needs an event in its turn, and can only get it by running it.
 func (a *absence) cannotWait(e *fsm.Entry) bool {
-	cacheNeedsRun := !a.addons.reportEvents() && lookahead.ChangesGuild(e.Type) && e.Pos > a.guildsAt
+	cacheNeedsRun := !a.addons.reportEvents() && lookahead.ChangesGuild(e.Type)
 	isForVoiceClient := isOwnVoiceEvent(e, a.supervisor.botUser) && a.copy.voice.isIn(e.Guild, a.now())
 	return cacheNeedsRun || isForVoiceClient
 }

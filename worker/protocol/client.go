@@ -11,6 +11,10 @@ import (
 // may be dead.
 const clientDrainTimeout = 2 * time.Second
 
+// clientOutcomeWait is the age up to which an interaction waits for the outcome of its deferral. It is short, since a
+// client's later events wait behind it.
+const clientOutcomeWait = 2 * answerWindow
+
 // ClientCopy is one gateway connection of a proxy client whose key has fsm.RightCatchUp. Such a client gets the events
 // that it missed while it was away. Each of its shards is a consumer of its own, and each IDENTIFY makes a new copy,
 // which replaces the previous one at once.
@@ -149,6 +153,9 @@ func (c *ClientCopy) take(v *view, entry *fsm.Entry) bool {
 		return false
 	}
 	if c.isStale(v, entry, false) { // an interaction that is too old to be answered
+		if c.awaitsOutcome(v, entry, clientOutcomeWait) {
+			return false
+		}
 		c.skip(entry, false)
 		return true
 	}

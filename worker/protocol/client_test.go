@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/events/deferral"
 )
 
 var rigClient = fsm.ConsumerRef{Bot: "default", Consumer: fsm.KeyConsumer("k", 0, 1)}
@@ -86,5 +87,26 @@ func TestNextClientGetsWhatTheLastOneHasNotConfirmed(t *testing.T) {
 				t.Errorf("the first client stays connected: %t", stays)
 			}
 		})
+	}
+}
+
+// The client comes back 3 s after a command, and the outcome of its deferral is committed a second later.
+func TestClientGetsAnOldCommandOnlyIfItsDeferralWasAccepted(t *testing.T) {
+	for outcome, want := range map[deferral.Outcome]int{deferral.Accepted: 1, deferral.Expired: 0, deferral.Unsent: 0} {
+		r := newRig()
+		r.connectShard()
+		r.connectClient(t, r.offerClient()).Close()
+		r.run(0)
+		r.commitAll(slashCommand("command", 5), memberChats)
+		record := deferral.Record{Type: deferral.Deferred}
+		r.apply(&fsm.PutDeferral{Bot: "default", Name: fsm.DeferralName("command"), Now: r.wall(), Record: record})
+		r.run(answerWindow)
+		s := r.connectClient(t, r.offerClient())
+		r.run(time.Second)
+		r.setOutcome("command", outcome)
+		r.run(answerWindow)
+		if events, _ := takeEvents(s); events != want+1 {
+			t.Errorf("with the outcome %d, the client gets %d events", outcome, events)
+		}
 	}
 }

@@ -42,9 +42,6 @@ type offerer struct {
 	// become active since. lastActive is the id of the last copy that has.
 	hasGivenUpStart bool
 	lastActive      uint64
-	// rerunUpTo is the journal's last position at which a copy with reruns was active. If that copy's node is lost, no
-	// report tells which events it had begun.
-	rerunUpTo uint64
 	// call is the proposal of the offer or of its withdrawal, and hazardCall the last proposal of reportHazard.
 	call, hazardCall *Call
 }
@@ -178,11 +175,6 @@ func (o *offerer) follow(state *fsm.State) {
 	if hasActive && active.ID != o.lastActive {
 		o.lastActive = active.ID
 		o.hasGivenUpStart = false
-	}
-	hasReruns := o.settings.Reruns != link.RerunsAuto && o.settings.Reruns != link.RerunsNever
-	hasAskedForKey := active.Allowance.Seq > 0 && active.Allowance.UpTo == 0 // it has given its allowance back
-	if hasActive && (hasReruns || hasAskedForKey) {
-		o.rerunUpTo = state.Bot(o.ref.Bot).LastPos
 	}
 	if o.offer.recorded {
 		o.followOffer(state, consumer)

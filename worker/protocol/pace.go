@@ -35,8 +35,11 @@ type pace struct {
 	searchedTo uint64
 }
 
-// readTime says when the cluster read an event, and how long after Discord had sent it. Both are in milliseconds.
-type readTime struct{ at, delay int64 }
+// readTime says when the cluster read the event at a position, and how long after Discord had sent it, in milliseconds.
+type readTime struct {
+	pos       uint64
+	at, delay int64
+}
 
 func (p *pace) isCatchingUp() bool { return p.clock != nil }
 
@@ -159,7 +162,10 @@ func (p *pace) sentAt(e *fsm.Entry) int64 {
 			if p.lastRead == nil {
 				p.lastRead = map[fsm.ShardKey]readTime{}
 			}
-			p.lastRead[e.Shard] = readTime{at: e.At, delay: e.At - id.Time().UnixMilli()}
+			if e.Pos > p.lastRead[e.Shard].pos { // a queued command is asked about again after newer events
+				p.lastRead[e.Shard] = readTime{e.Pos, e.At, e.At - id.Time().UnixMilli()}
+			}
+			return id.Time().UnixMilli()
 		}
 	}
 	if last := p.lastRead[e.Shard]; millis(e.At-last.at).Abs() < sameBurst {

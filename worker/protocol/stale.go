@@ -86,13 +86,22 @@ func (r *interactionRuns) hasDeferralInDoubt(v *view, e *fsm.Entry) bool {
 	if in == nil || !v.bot.WorkerDefers() || !r.isStaleForWorker(v, e) {
 		return false
 	}
-	h := r.host
-	age := millis(h.at.Wall - e.At)
-	if record := v.bot.Deferral(in.recordName); record.Type != 0 {
-		return record.Outcome == deferral.Unsent && age < deferredLife
+	if v.bot.Deferral(in.recordName).Type != 0 {
+		return r.awaitsOutcome(v, e, deferredLife)
 	}
+	h := r.host
 	mayBeDeferred := in.Deferral(v.bot.History(in.Command)) != 0
-	return mayBeDeferred && !h.hasAppliedAllOf(h.at.Now-age+answerWindow)
+	return mayBeDeferred && !h.hasAppliedAllOf(h.at.Now-millis(h.at.Wall-e.At)+answerWindow)
+}
+
+// awaitsOutcome reports whether an interaction is below an age, and has a deferral without a response of Discord.
+func (c *copyBase) awaitsOutcome(v *view, e *fsm.Entry, longest time.Duration) bool {
+	in := c.interaction(e)
+	if in == nil {
+		return false
+	}
+	record := v.bot.Deferral(in.recordName)
+	return record.Type != 0 && record.Outcome == deferral.Unsent && millis(c.host.at.Wall-e.At) < longest
 }
 
 // syncWithin bounds one attempt to catch up with the log.

@@ -57,6 +57,8 @@ type Supervisor struct {
 	awaitsHomeUntil Time
 	// keepsOneCursor means that the program's processes don't fit the parts: see WorkerCopy.keepOneCursor.
 	keepsOneCursor bool
+	// rerunUpTo is explained at noteReruns.
+	rerunUpTo map[string]uint64
 
 	beats    beats
 	offerers []*offerer
@@ -71,6 +73,7 @@ func (h *Host) Connect(conn Conn, key Key, settings link.Settings) *Supervisor {
 	}
 	ref := fsm.ConsumerRef{Bot: cmp.Or(key.Bot, settings.Bot, "default"), Consumer: fsm.WorkerConsumer}
 	s := &Supervisor{host: h, conn: conn, key: key, settings: settings, flags: settings, ref: ref}
+	s.rerunUpTo = map[string]uint64{}
 	h.supervisors = append(h.supervisors, s)
 	s.send(link.Message{Op: link.OpWelcome})
 	return s
@@ -112,6 +115,7 @@ func (s *Supervisor) step(state *fsm.State) {
 	s.followSettings(state)
 	s.sendBeat(state)
 	s.removeGhosts(state)
+	s.noteReruns(state)
 	if s.call.pending() {
 		return
 	}
