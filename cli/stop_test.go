@@ -40,7 +40,9 @@ func TestStopAndResume(t *testing.T) {
 		b.run("stop --timeout 1s", 3, "the stop continues")
 		b.run("status --check", 0, "is stopped\n.* its process is still ending")
 		b.during(b.endsAtStop(1), "stop --notice Later\x1b", 0, "the bot is stopped; `botnode resume`",
-			`notice "Later\\x1b"`, `the newest are kept, up to 1d00h or 128(\.0)? MiB`)
+			`notice "Later\\x1b"`, "other events are skipped, as under pm2")
+		b.run("config set worker_replay=all", 0)
+		b.run("status", 0, `the newest are kept, up to 1d00h or 128(\.0)? MiB`)
 		b.run("status --check", 0, "is stopped\n +stopped .* ago; `botnode resume`")
 		b.run("doctor", 0, "ok +the worker of bot simbot is stopped", "note the cluster has one node")
 		b.run("wait --for worker --timeout 1s", 1, "is stopped; `botnode resume`")
