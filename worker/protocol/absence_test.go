@@ -236,6 +236,25 @@ func TestNewCommandWaitsOnlyBehindThoseOfItsUser(t *testing.T) {
 	}
 }
 
+// Ten users each send a command every 10 s, which works for 0.8 s. So one is nearly always at work.
+func TestUsersWhoGoOnArePromptAgain(t *testing.T) {
+	const absence = 12
+	r := newAbsence(usual)
+	for second := range absence {
+		r.commitAll(slashCommand(fmt.Sprint("c", second), second%10+1))
+		r.run(time.Second)
+	}
+	p := r.login(link.Message{}, 800*ms)
+	p.tick = 20 * ms
+	for second := absence; second < 4*absence; second++ {
+		r.commitAll(slashCommand(fmt.Sprint("c", second), second%10+1))
+		p.pass(time.Second)
+		if second >= 2*absence && len(r.began) != second+1 {
+			t.Fatalf("%d s after the login, %d commands wait", second-absence, second+1-len(r.began))
+		}
+	}
+}
+
 func TestMoreCommandsThanTheQueueHoldsDelayNoNewEvent(t *testing.T) {
 	r := newAbsence(usual)
 	for i := range maxOpen + 100 {

@@ -124,7 +124,8 @@ func (l *lingering) ownersDecision(v *view, pos uint64) (inOwner *Event, decided
 	if inOwner == nil { // the owner has finished the event, or has passed over it
 		return nil, true
 	}
-	return inOwner, inOwner.isRunning() || inOwner.isDelegated() || inOwner.isQueued
+	waitsInOwner := inOwner.isQueued || inOwner.waitsBehindUser
+	return inOwner, inOwner.isRunning() || inOwner.isDelegated() || waitsInOwner
 }
 
 // settleDelegated reports whether a delegate has finished one of this copy's events. If the delegate is not going to

@@ -23,6 +23,8 @@ type delivery struct {
 	allowance allowance
 	// passed has the changes that have overtaken held events.
 	passed lookahead.Newest
+	// lastWaiting has each user's last slash command that has had to wait, as long as any event is held.
+	lastWaiting map[discord.Snowflake]*Event
 	// queueWaits means that this step has left an event in the queue.
 	queueWaits bool
 	// nextEventWaitsFor is what the last step has left an event waiting for: see findWait.

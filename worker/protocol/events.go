@@ -56,6 +56,9 @@ type Event struct {
 	refused bool
 	// isQueued means that the event waits in the copy's queue, or has waited there.
 	isQueued bool
+	// waitsBehindUser means that the event is a slash command that waits, or has waited, for its user's command behind.
+	waitsBehindUser bool
+	behind          *Event
 	// isUnlisted means that the event is reported as finished although it runs, to make room: see unlistLongRuns.
 	isUnlisted bool
 	// cameAnyway means that the copy has got the event during its drain, because no other copy would run it.
@@ -149,6 +152,7 @@ func (o *openEvents) suspectRunsAlone(now Time) bool {
 func (o *openEvents) markRunning(e *Event, now Time) {
 	e.state = eventRunning
 	e.begunAt = now
+	e.behind = nil
 	o.running++
 	if e.Again || e.suspect {
 		o.young = append(o.young, e)

@@ -8,8 +8,8 @@ import (
 )
 
 // A copy holds an event that it may yet have to run, so that later events needn't wait for it. It holds the unfinished
-// events of other copies, and three kinds of its own: those in its queue (queue.go), an interaction whose deferral is
-// in doubt, and an event that it leaves to an older copy.
+// events of other copies, and some of its own: those that wait (queue.go), an interaction whose deferral is in doubt,
+// and an event that it leaves to an older copy.
 //
 // The add-on lets a held event update the library's cache, and keeps the calls of its listeners. No cache needs an
 // interaction, so the node keeps that until it runs.
@@ -43,6 +43,7 @@ func (d *delivery) settleHeldEvents(v *view) (blocks bool) {
 	d.queueWaits = false
 	if !d.events.anyIsHeld() {
 		d.passed = lookahead.Newest{}
+		d.lastWaiting = nil
 		return false
 	}
 	var dropped []*Event
@@ -55,6 +56,7 @@ func (d *delivery) settleHeldEvents(v *view) (blocks bool) {
 		case eventBlocks:
 			blocks = true
 		case eventDropped:
+			e.state = eventFinished
 			dropped = append(dropped, e)
 		case eventBegun:
 			d.release(e)
@@ -88,7 +90,10 @@ func (d *delivery) decide(v *view, e *Event) outcome {
 	case !e.isQueued && d.joinsQueue(v, e):
 		e.isQueued = true
 		d.queueWaits = true
+		d.noteWaiting(e)
 		d.host.stepAgain()
+		return eventStaysHeld
+	case d.waitsBehindOwnUser(v, e):
 		return eventStaysHeld
 	case d.begin(v, e):
 		return eventBegun

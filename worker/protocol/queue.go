@@ -28,7 +28,7 @@ func (d *delivery) joinsQueue(v *view, e *Event) bool {
 		return false
 	}
 	isLeftToSuccessor := d.takesNoMoreCommands(v) && d.settings.Replay != link.ReplayNone
-	return absence.has(e.Entry) || d.copy.life.isLoading() || isLeftToSuccessor || d.hasQueuedCommandOf(in.User, e.Pos)
+	return absence.has(e.Entry) || d.copy.life.isLoading() || isLeftToSuccessor
 }
 
 // showsThinking reports whether an interaction, which may be nil, is a command that the nodes defer while it waits.
@@ -41,14 +41,39 @@ func (d *delivery) takesNoMoreCommands(v *view) bool {
 	return v.me.DrainLimit == fsm.NoDrainLimit && !d.copy.life.servesOn()
 }
 
-func (d *delivery) hasQueuedCommandOf(user discord.Snowflake, before uint64) bool {
-	return d.events.anyIsHeld() && slices.ContainsFunc(d.events.all, func(e *Event) bool {
-		if !e.isQueued || e.isRunning() || e.Pos >= before {
-			return false
-		}
-		in := d.interaction(e.Entry)
-		return in != nil && in.User == user
-	})
+// waitsBehindOwnUser reports whether a new slash command waits for an earlier one of its user that has had to wait. It
+// waits until that has ended, or has had a part of its head start. With the whole, or in the pace of the queue, a user
+// who goes on would never be prompt again.
+func (d *delivery) waitsBehindOwnUser(v *view, e *Event) bool {
+	in := d.interaction(e.Entry)
+	if e.isQueued || !showsThinking(v, in) {
+		return false
+	}
+	if !e.waitsBehindUser {
+		e.behind = d.lastWaiting[in.User]
+	}
+	earlier := e.behind
+	if earlier == nil || earlier.state == eventFinished {
+		return false
+	}
+	if earlier.isRunning() && d.host.due(earlier.begunAt+min(millis(e.At-earlier.At)/speedUp, longestWork)) {
+		return false
+	}
+	if !e.waitsBehindUser {
+		e.waitsBehindUser = true
+		d.noteWaiting(e)
+	}
+	return true
+}
+
+// noteWaiting makes an event the last one of its user that has had to wait, if it is an interaction.
+func (d *delivery) noteWaiting(e *Event) {
+	if d.lastWaiting == nil {
+		d.lastWaiting = map[discord.Snowflake]*Event{}
+	}
+	if in := d.interaction(e.Entry); in != nil {
+		d.lastWaiting[in.User] = e
+	}
 }
 
 // isPaced reports whether an event is kept apart from the ones before it, if it is late.
