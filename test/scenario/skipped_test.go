@@ -129,17 +129,30 @@ func TestDeferredInteractionThatNeverRunsIsToldAndListed(t *testing.T) {
 			}
 		},
 	} {
-		simtest.Sub(t, name, func(t *testing.T) {
-			b := newAbsentBot(t)
-			ids := b.interact()
-			skip(b)
-			b.comeBack()
-			if calls := b.calls.Load(); calls != 0 {
-				t.Fatalf("%d interactions have run", calls)
+		// By default only the command is deferred, and Discord shows an error for the other two.
+		for replay, want := range map[string][]string{
+			"current": {deferral.Unanswered, "", ""},
+			"all":     {deferral.Unanswered, deferral.Unanswered, deferral.FormUnanswered},
+		} {
+			if name == "its member has left" && replay == "all" { // a full replay skips nothing
+				continue
 			}
-			b.wantShown(ids, deferral.Unanswered, deferral.Unanswered, deferral.FormUnanswered)
-			b.wantListed(len(ids))
-		})
+			simtest.Sub(t, name+" "+replay, func(t *testing.T) {
+				b := newAbsentBot(t, "--worker-replay="+replay)
+				ids := b.interact()
+				skip(b)
+				b.comeBack()
+				if calls := b.calls.Load(); calls != 0 {
+					t.Fatalf("%d interactions have run", calls)
+				}
+				b.wantShown(ids, want...)
+				isDroppedUnread := name == "the operator drops it" || name == "the backlog is full"
+				if replay == "current" && isDroppedUnread { // no node has acknowledged the other two, or judged them
+					ids = ids[:1]
+				}
+				b.wantListed(len(ids))
+			})
+		}
 	}
 }
 
@@ -147,7 +160,7 @@ func TestDeferredInteractionThatNeverRunsIsToldAndListed(t *testing.T) {
 func TestInteractionThatHasRunIsNotTakenForSkipped(t *testing.T) {
 	t.Parallel()
 	simtest.Run(t, func(t *testing.T) {
-		b := newAbsentBot(t)
+		b := newAbsentBot(t, "--worker-replay=all")
 		b.OK("joe", "config", "set", "dead_menu_notice=off")
 		ids := b.interact()
 		b.comeBack()
@@ -166,8 +179,8 @@ func TestInteractionThatGetsAStopsNoticeIsListed(t *testing.T) {
 		b.isHeld.Store(false)
 		b.OK("joe", "resume")
 		b.comeBack()
-		b.wantShown(ids, notice, notice, notice)
-		b.wantListed(len(ids))
+		b.wantShown(ids, notice, notice, "") // the form stays open
+		b.wantListed(2)
 	})
 }
 
@@ -176,7 +189,7 @@ func TestEachExpiredInteractionIsListed(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		b := newAbsentBot(t, "--worker-defer=false")
 		ids := b.interact()
-		b.Must(b.Sim.Leave(b.guild, b.user)) // so these are superseded too
+		b.Must(b.Sim.Leave(b.guild, b.user)) // so these are undone too
 		b.user = 0
 		ids = append(ids, b.interact()...)
 		b.comeBack()

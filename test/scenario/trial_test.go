@@ -148,7 +148,7 @@ func TestHoldBotsAtTheStart(t *testing.T) {
 		for words, args := range map[string][]string{
 			"needs --bootstrap":        {"--hold-bots"},
 			"needs rules version 7":    {"--hold-bots", "--bootstrap", "--hold-rules", "6"},
-			"must be between 6 and 12": {"--hold-rules", "5"},
+			"must be between 6 and 13": {"--hold-rules", "5"},
 		} {
 			code, log := c.Exits(c.New("wrong", args...))
 			c.Wants(strings.Join(args, " "), code, 2, log, words)

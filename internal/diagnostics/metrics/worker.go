@@ -61,7 +61,7 @@ var workerMetrics = []metric[*api.Worker]{
 		counter, botLabels, func(w *api.Worker, out sample) { out(float64(w.Deferred)) }},
 	{"worker_interrupted_events_total", "Events that the end of a worker's process has cut short for good.",
 		counter, botLabels, func(w *api.Worker, out sample) { out(float64(w.Interrupted)) }},
-	{"worker_superseded_events_total", "Events of the worker's absences that only updated its cache: see worker_replay.",
+	{"worker_superseded_events_total", "Events of absences that only updated the worker's cache: see worker_replay.",
 		counter, botLabels, func(w *api.Worker, out sample) { out(float64(w.Superseded)) }},
 	{"worker_listener_errors_total", "Errors thrown by the worker's event listeners.", counter, botLabels,
 		func(w *api.Worker, out sample) { out(float64(w.Thrown)) }},
