@@ -3,6 +3,7 @@ package sim
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -66,7 +67,12 @@ type faults struct {
 
 type restFault struct {
 	Fault
-	left int
+	left  int
+	since time.Time
+}
+
+func (x restFault) isOver() bool {
+	return x.Kind == "rest_error" && x.MS > 0 && time.Since(x.since).Milliseconds() >= int64(x.MS)
 }
 
 // Inject makes a fault happen:
@@ -90,7 +96,7 @@ type restFault struct {
 //	withhold         (On) drop events of the type Event for the existing sessions
 //	delete_commands  delete the commands of Guild, or the global ones
 //	expire           end the sessions without telling the clients
-//	rest_error       answer the next Count requests with Status
+//	rest_error       answer the next Count requests with Status; with MS, only those that come within that time
 //	rest_cut         drop the connection of the next Count requests
 //	rest_hang        never answer the next Count requests
 //	rest_429         answer the next Count requests with a 429 of Scope
@@ -243,7 +249,7 @@ func (f *faults) set(x Fault) bool {
 	case "reconnect_first":
 		f.greet = x.Count
 	case "rest_error", "rest_cut", "rest_hang", "rest_429":
-		f.rest = append(f.rest, restFault{x, x.Count})
+		f.rest = append(f.rest, restFault{x, x.Count, time.Now()})
 	case "block":
 		f.block(x)
 	case "clear":
@@ -314,6 +320,7 @@ func (f *faults) countdown(n *int) bool {
 func (f *faults) forRequest(bucket string) (Fault, bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	f.rest = slices.DeleteFunc(f.rest, restFault.isOver)
 	for i := range f.rest {
 		x := &f.rest[i]
 		if x.Bucket != "" && !strings.EqualFold(x.Bucket, bucket) {
