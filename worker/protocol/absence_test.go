@@ -152,6 +152,19 @@ func TestClickWithAnInvisibleDeferralIsMissed(t *testing.T) {
 	}
 }
 
+// The last process has answered just as a node had decided on a deferral. So none is sent, and none gets an outcome.
+func TestAnsweredCommandWaitsForNoOutcome(t *testing.T) {
+	r := newOutage(usual)
+	r.commitAll(slashCommand("command", 5))
+	record := deferral.Record{Type: deferral.Deferred, Answered: true}
+	r.apply(&fsm.PutDeferral{Bot: "default", Name: fsm.DeferralName("command"), Now: r.wall(), Record: record})
+	r.run(4 * time.Second)
+	r.login(link.Message{}, 0).pass(time.Second)
+	if r.ran() != "command" {
+		t.Errorf("%q ran", r.ran())
+	}
+}
+
 // Discord's API fails for ten seconds, so nobody knows whether it has accepted the deferral.
 func TestCommandWaitsForTheOutcomeOfItsDeferral(t *testing.T) {
 	for outcome, want := range map[deferral.Outcome]string{

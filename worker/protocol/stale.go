@@ -47,11 +47,12 @@ func (c *copyBase) skip(e *fsm.Entry, workerWasDown bool) {
 }
 
 // isStaleForWorker is isStale for a worker. It also counts two kinds of first answer that the consumer may not have
-// recorded: one that went through this node, and one that reached Discord just before a node's deferral did.
+// recorded: one that went through this node, and one that the record of a deferral tells of.
 func (r *interactionRuns) isStaleForWorker(v *view, e *fsm.Entry) bool {
 	answered := false
 	if in := r.interaction(e); in != nil {
-		answered = in.Answered() || v.bot.Deferral(in.recordName).Outcome == deferral.Preceded
+		record := v.bot.Deferral(in.recordName)
+		answered = in.Answered() || record.Answered || record.Outcome == deferral.Preceded
 		earlier, _ := v.consumer.Opened(e.Pos)
 		if !answered && !earlier.Answered && r.hasExpiredByID(v, in) {
 			return true
