@@ -24,14 +24,16 @@ const (
 	longestTakeover = time.Second
 	// resumeTime is for how long after the bot's return Discord may still replay what it has sent during its absence.
 	resumeTime = time.Minute
+	// lateCommitTime is for how long after the bot's return the cluster may still commit what it has read before.
+	lateCommitTime = 5 * time.Second
 	// clockError is by how much a node's clock may be wrong unnoticed: see deferral.Distance.
 	clockError = time.Second
 )
 
-// journalPoint is the journal's last position at a time, in Unix milliseconds.
+// journalPoint is the journal's last position at a moment.
 type journalPoint struct {
-	pos  uint64
-	wall int64
+	pos uint64
+	at  Moment
 }
 
 // absence decides which of a copy's own events call no listener, because they came while the bot was away.
@@ -70,10 +72,10 @@ func (h *Host) replayOf(b *fsm.Bot) string {
 
 // noteLogin is called at the program's first IDENTIFY.
 func (a *absence) noteLogin(o Origin) {
-	a.login = journalPoint{o.Last, a.host.at.Wall}
+	a.login = journalPoint{o.Last, a.host.at}
 	a.end = a.login
 	a.guildsAt = o.GuildsAt
-	a.freshAt = a.login.wall
+	a.freshAt = a.login.at.Wall
 	a.host.emit(Measure{a.Ref.Bot})
 }
 
@@ -83,9 +85,9 @@ func (a *absence) noteTakeover(v *view) {
 	if !a.hasWaitedBeside {
 		return
 	}
-	a.end.wall = a.host.at.Wall
+	a.end.at = a.host.at
 	for e := range v.bot.RetainedFrom(max(a.end.pos, v.consumer.Watermark()) + 1) {
-		if millis(a.end.wall-e.At) <= longestTakeover {
+		if millis(a.end.at.Wall-e.At) <= longestTakeover {
 			return
 		}
 		a.end.pos = e.Pos
@@ -99,14 +101,14 @@ func (a *absence) observe(v *view) {
 		anotherServes := slices.ContainsFunc(v.consumer.Copies, func(other fsm.Copy) bool { return other.Serves() })
 		a.hasWaitedBeside = a.hasWaitedBeside || (anotherServes && a.cursor.isSet())
 	}
-	now := journalPoint{v.bot.LastPos, a.host.at.Wall}
+	now := journalPoint{v.bot.LastPos, a.host.at}
 	wasPaused := a.isPaused
 	a.isPaused = !a.supervisor.isFresh(a.host.at)
-	if (a.isPaused || wasPaused) && millis(now.wall-a.freshAt) > longestShortPause {
+	if (a.isPaused || wasPaused) && millis(now.at.Wall-a.freshAt) > longestShortPause {
 		a.end = now
 	}
 	if !a.isPaused {
-		a.freshAt = now.wall
+		a.freshAt = now.at.Wall
 	}
 }
 
@@ -118,15 +120,18 @@ func (a *absence) precedes(e *fsm.Entry, p journalPoint) bool {
 	if e.Pos <= p.pos {
 		return true
 	}
-	if millis(e.At-p.wall) >= resumeTime {
+	if millis(e.At-p.at.Wall) >= resumeTime {
 		return false
 	}
 	sentAt := a.copy.delivery.pace.sentAt(e)
+	var distance deferral.Distance
 	if list := a.host.interactionsOf(a.Ref.Bot); list != nil {
-		sentAt += max(list.distance.ClockLead, 0).Milliseconds() // in doubt, an event counts as new
+		distance = list.distance
 	}
-	// An event that was read in time only looks old if its reader's clock is behind.
-	return millis(e.At-sentAt) >= lateAfter && millis(p.wall-sentAt) > clockError
+	sentAt += max(distance.ClockLead, 0).Milliseconds() // in doubt, an event counts as new
+	// An event that was read in time may have waited for its commit. Otherwise it only looks old if a clock is wrong.
+	mayHaveWaited := e.Type == discord.EventMessageCreate && distance.Measured && a.now()-p.at.Now < lateCommitTime
+	return (mayHaveWaited || millis(e.At-sentAt) >= lateAfter) && millis(p.at.Wall-sentAt) > clockError
 }
 
 // skipIfMissed reports whether no listener is to be called for an event, and then counts it.

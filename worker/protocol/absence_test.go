@@ -398,6 +398,27 @@ func TestWhatDiscordReplaysOfAnAbsenceIsMissed(t *testing.T) {
 	}
 }
 
+// A node has read a message in time while the cluster had no majority, and commits it only after the login.
+func TestMessageOfAnAbsenceIsMissedThoughItsCommitIsLate(t *testing.T) {
+	r := newAbsence(usual)
+	r.SetDistance("default", deferral.Distance{Measured: true})
+	readAt := r.wall()
+	raw := fmt.Appendf(nil, `{"id":"%d","channel_id":"1"}`, (readAt-discord.Snowflake(0).Time().UnixMilli())<<22)
+	r.run(3 * time.Second)
+	p := r.login(link.Message{}, 0)
+	p.pass(300 * ms)
+	r.apply(&fsm.Events{
+		Bot: "default", Shard: fsm.ShardKey{Layout: 1}, Epoch: 1, SID: "s", Prev: r.seq, At: readAt,
+		Evs: []fsm.Event{{S: r.seq + 1, Type: discord.EventMessageCreate, Guild: rigGuild, Raw: raw}},
+	})
+	r.seq++
+	r.say()
+	p.pass(time.Second)
+	if len(r.began) != 1 || r.missed() != 1 {
+		t.Errorf("%q ran, and %d were missed", r.ran(), r.missed())
+	}
+}
+
 // The active copy's node falls silent, and a member writes every second.
 func TestStandbyTakesOverOnlyWhatIsNew(t *testing.T) {
 	settings := usual
