@@ -8,6 +8,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/internal/events/origin"
 	"github.com/botnode/botnode/worker/link"
 	"github.com/botnode/botnode/worker/lookahead"
@@ -177,7 +178,8 @@ func (s *Supervisor) noteReruns(state *fsm.State) {
 	hasReruns := s.settings.Reruns != link.RerunsAuto && s.settings.Reruns != link.RerunsNever
 	b.WorkerConsumers(func(c *fsm.Consumer) {
 		active, serves := c.Active()
-		hasAskedForKey := active.Allowance.Seq > 0 && active.Allowance.UpTo == 0 // it has given its allowance back
+		// A copy gives its allowance back when its program asks for a key, and when it stops without an event.
+		hasAskedForKey := active.Allowance.Seq > 0 && active.Allowance.UpTo == 0 && !active.Allowance.IsLast
 		if serves && (hasReruns || hasAskedForKey) {
 			s.rerunUpTo[c.Name] = b.LastPos
 		}
