@@ -102,7 +102,11 @@ func (c *copyBase) awaitsOutcome(v *view, e *fsm.Entry, longest time.Duration) b
 		return false
 	}
 	record := v.bot.Deferral(in.recordName)
-	return record.Type != 0 && record.Outcome == deferral.Unsent && millis(c.host.at.Wall-e.At) < longest
+	awaits := record.Type != 0 && record.Outcome == deferral.Unsent && millis(c.host.at.Wall-e.At) < longest
+	if awaits && !in.watch.listed { // the record may have been committed when all nodes had ceased to expect it
+		c.host.interactionsOf(in.Bot).startWatching(in)
+	}
+	return awaits
 }
 
 // syncWithin bounds one attempt to catch up with the log.
