@@ -238,7 +238,8 @@ func TestSearch(t *testing.T) {
 			return
 		}
 		const actions = "restore interrupt forget leave remove wipe demote deploy idle drop parts " +
-			"stop exec-stop env route call supersede overtake own-change gather sick skip-click"
+			"stop exec-stop env route call overtake own-change gather sick " +
+			"mute mute-in-pause run-while-loading late-command late-entitlement fail-command fail-click"
 		for action := range strings.FieldsSeq(actions) {
 			if sum.actions[action] == 0 {
 				t.Errorf("none of the fixed seeds has the action %q: choose others with -chaos.list", action)

@@ -3,12 +3,10 @@
 package chaos
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
@@ -19,50 +17,84 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-// A community's member clicks on a message just before deleting it, so a worker that is away skips the click. A click
-// that a node has acknowledged has to run, or else its user is told and the list of errors has it.
+// A community's members click on messages and submit forms. A deferral of those shows nothing, and closes the form. So
+// by default a node sends one only for a listener that is running. Whatever was acknowledged has to run, or else its
+// user is told.
 
-// interactionClick is Discord's number for a click.
-const interactionClick = 3
+// Discord's numbers for a click and for a submitted form.
+const (
+	interactionClick = 3
+	interactionForm  = 5
+)
 
-// click is a member's click.
+// The ids of buttons. The listener of slowButton answers so late that a node has to defer for it.
+const (
+	quickButton = "close"
+	slowButton  = "archive"
+)
+
+// click is a member's click or form.
 type click struct {
-	id sim.ID
-	at time.Time
+	id    sim.ID
+	guild sim.ID
+	at    time.Time
 }
 
 func clickJob(id any) string { return fmt.Sprint("click/", id) }
 
-func (c *community) click(user sim.ID, message *sim.Said) (*sim.Interacted, error) {
-	sent, err := c.r.cluster.Sim.Interact(sim.Interact{
+func (c *community) click(user sim.ID, message *sim.Said, button string) (*sim.Interacted, error) {
+	return c.interact(sim.Interact{
 		Type: interactionClick, Channel: message.Channel, Message: message.ID, User: user,
-		Data: map[string]any{"custom_id": "close"},
+		Data: map[string]any{"custom_id": button},
 	})
+}
+
+func (c *community) submitForm(user sim.ID) error {
+	_, err := c.interact(sim.Interact{
+		Type: interactionForm, Guild: c.guild, User: user, Data: map[string]any{"custom_id": "report"},
+	})
+	return err
+}
+
+func (c *community) interact(in sim.Interact) (*sim.Interacted, error) {
+	sent, err := c.r.cluster.Sim.Interact(in)
 	if err != nil {
 		return nil, err
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.clicks = append(c.clicks, click{sent.ID, time.Now()})
+	c.clicks = append(c.clicks, click{sent.ID, c.guild, time.Now()})
 	return sent, nil
 }
 
-// onInteraction answers a click with a deferred update, which shows nothing.
+// onInteraction answers a click with a deferred update, which shows nothing, and a form with a private message.
 func (p *workerProgram) onInteraction(e *testworker.Event) error {
 	var interaction struct {
 		ID, Token string
 		Type      int
+		Data      struct {
+			Button string `json:"custom_id"`
+		}
 	}
 	if err := json.Unmarshal(e.Data, &interaction); err != nil {
 		return err
 	}
-	if interaction.Type != interactionClick {
+	answer := map[string]any{"type": deferral.DeferredUpdate}
+	switch interaction.Type {
+	case interactionClick:
+	case interactionForm:
+		answer["type"] = callbackMessage
+		answer["data"] = map[string]any{"content": "thanks", "flags": flagEphemeral}
+	default:
 		return p.onCommand(e)
 	}
-	return p.work(e, workerJob{name: clickJob(interaction.ID), answer: func() error {
-		path := "/interactions/" + interaction.ID + "/" + interaction.Token + "/callback"
-		return p.Request(e, http.MethodPost, path, map[string]any{"type": deferral.DeferredUpdate})
-	}})
+	j := workerJob{name: clickJob(interaction.ID), answer: func() error {
+		return p.Request(e, http.MethodPost, "/interactions/"+interaction.ID+"/"+interaction.Token+"/callback", answer)
+	}}
+	if interaction.Data.Button == slowButton {
+		j.takes = answerWindow
+	}
+	return p.work(e, j)
 }
 
 func (r *run) clicks() (all []click) {
@@ -79,8 +111,9 @@ func (r *run) toldOf(x click) []sim.Posted {
 	return slices.DeleteFunc(r.cluster.Sim.Ledger().Posted(), func(p sim.Posted) bool { return p.Interaction != x.id })
 }
 
-// judgeClicks checks that no acknowledged click has ended in silence, and that none was called skipped after its run.
-func (r *run) judgeClicks(ctx context.Context) {
+// judgeClicks checks that no acknowledged click has ended in silence, that none was called skipped after its run, and
+// that no node has deferred one which no listener was running.
+func (r *run) judgeClicks() {
 	acknowledged := r.commands.acknowledged()
 	isSilent := func(x click) bool {
 		_, hasBegun := r.worker.lastRun(clickJob(x.id))
@@ -89,44 +122,41 @@ func (r *run) judgeClicks(ctx context.Context) {
 	_ = wait.Try(2*answerLimit, func() error { // the loop below reports those that stay silent
 		return wait.That(!slices.ContainsFunc(r.clicks(), isSilent), "a click is silent")
 	})
-	mustBeListed := 0
 	for _, x := range r.clicks() {
 		if isSilent(x) {
 			r.violate("the click %v of %.1fs was acknowledged, and has ended in silence", x.id, r.since(x.at))
+		}
+		if !r.o.replaysAll && acknowledged[x.id] && r.wasDeferredForNobody(x) {
+			r.violate("the click %v of %.1fs was deferred, though no listener was running it", x.id, r.since(x.at))
+			r.worker.logRuns(clickJob(x.id))
 		}
 		told := r.toldOf(x)
 		if len(told) == 0 || told[0].Content != deferral.Unanswered {
 			continue // the judges of stops and of interruptions see to the other notices
 		}
-		r.did("skip-click")
-		// A node may be lost before it has reported a run, or an error.
-		mayLoseReport := r.mayLoseNode(span{x.at, told[0].At.Add(commitTime)})
-		if _, hasBegun := r.worker.lastRun(clickJob(x.id)); hasBegun && !mayLoseReport {
+		// A node may be lost before it has reported a run, and a listener's answer may be lost with a request.
+		run, hasBegun := r.worker.lastRun(clickJob(x.id))
+		if hasBegun && run.err == nil && !r.mayLoseNode(span{x.at, told[0].At.Add(commitTime)}) {
 			r.violate("the click %v of %.1fs has run, and its user is told that it hasn't", x.id, r.since(x.at))
 		}
 		if len(told) > 1 && !r.mayLoseResponse(told[0].At) {
 			r.violate("the user of the click %v of %.1fs is told %d times", x.id, r.since(x.at), len(told))
 		}
-		if !mayLoseReport && len(r.restorations()) == 0 { // a restore brings an older list back
-			mustBeListed++
-		}
-	}
-	if err := wait.Try(answerLimit, func() error { return r.listsSkippedClicks(ctx, mustBeListed) }); err != nil {
-		r.violate("the list of errors: %v", err)
 	}
 }
 
-func (r *run) listsSkippedClicks(ctx context.Context, want int) error {
-	groups, err := r.cluster.nodes[0].client.Errors(ctx, "")
-	if err != nil {
-		return err
+// wasDeferredForNobody reports whether an acknowledged click had its first answer before any listener began it. The
+// notice of a stop is no deferral. And if a process was lost just as it got the click, no node knows whether it began.
+func (r *run) wasDeferredForNobody(x click) bool {
+	records := r.cluster.Sim.Ledger().Interactions()
+	answeredAt := records[slices.IndexFunc(records, func(y sim.InteractionRecord) bool { return y.ID == x.id })].Answered
+	if run, hasBegun := r.worker.firstRun(clickJob(x.id)); hasBegun && !run.began.After(answeredAt) {
+		return false
 	}
-	listed := 0
-	for _, g := range groups {
-		isOfClicks := g.Kind == api.ErrorUnanswered && g.Latest.Handler == discord.EventInteractionCreate
-		if isOfClicks && strings.Contains(g.Latest.Message, "was deferred") {
-			listed += g.Count
-		}
+	if told := r.toldOf(x); len(told) > 0 && told[0].Content == api.DefaultNotice {
+		return false
 	}
-	return wait.That(listed >= want, "it has %d of the %d clicks that were deferred and skipped", listed, want)
+	waiting := span{x.at, answeredAt}
+	wasLost := func(p presence) bool { return waiting.meets(span{p.to, p.to}) && r.mayInterruptWorker(waiting) }
+	return !slices.ContainsFunc(r.worker.presences(discord.Snowflake(x.guild), 0), wasLost)
 }

@@ -141,6 +141,7 @@ func (c *commands) problemsOf(x command, shown posts, acknowledged bool, effects
 	if effects > 1 {
 		problems = append(problems, fmt.Sprintf("it has taken effect %d times", effects))
 	}
+	problems = append(problems, c.problemsOfEarlyStart(x)...)
 	if c.r.restoredMeanwhile(x.at, last) {
 		return problems
 	}
@@ -174,6 +175,21 @@ func (c *commands) problemsOf(x command, shown posts, acknowledged bool, effects
 		problems = append(problems, "it wasn't acknowledged in time, though its shard was served")
 	}
 	return problems
+}
+
+// problemsOfEarlyStart checks that the worker has begun a command only in a process that had loaded.
+func (c *commands) problemsOfEarlyStart(x command) []string {
+	if c.r.worker == nil {
+		return nil
+	}
+	run, hasBegun := c.r.worker.firstRun(commandJob(x.n))
+	if !hasBegun {
+		return nil
+	}
+	if loadedAt := run.start.Timeline().LoadedAt; loadedAt.IsZero() || run.began.Before(loadedAt) {
+		return []string{"it has begun before its process had loaded"}
+	}
+	return nil
 }
 
 // logRequests writes the requests that Discord has got for a command to the test's log.

@@ -24,7 +24,7 @@ const (
 	rolesCommand = "!roles %d %d"
 )
 
-// community is a guild in which events can supersede each other: two members chat, click, delete and ask for roles,
+// community is a guild with many kinds of event: two members chat, click, submit forms, delete, buy and ask for roles,
 // and a moderator changes them and a channel. Only a run with a worker has communities.
 type community struct {
 	r              *run
@@ -68,6 +68,8 @@ func (e *communityEvent) job() string {
 		return fmt.Sprint("roles/", e.ID)
 	case e.kind == discord.EventMessageDelete:
 		return fmt.Sprint("deletion/", e.ID)
+	case e.kind == discord.EventEntitlementCreate:
+		return fmt.Sprint("entitlement/", e.Guild, "/", e.ID)
 	case e.kind == discord.EventChannelUpdate:
 		return fmt.Sprint("channel/", e.ID, "/", e.SlowMode)
 	case e.kind == discord.EventGuildMemberUpdate && len(e.Roles) > 0: // each change appends a new role
@@ -108,7 +110,7 @@ func (c *community) live() {
 func (c *community) act(rng *rand.Rand, n int) error {
 	server := c.r.cluster.Sim
 	user := c.members[rng.IntN(len(c.members))]
-	switch choice := rng.IntN(10); {
+	switch choice := rng.IntN(12); {
 	case choice < 1:
 		return server.SetSlowMode(c.channel, time.Duration(n)*second)
 	case choice < 2:
@@ -121,10 +123,21 @@ func (c *community) act(rng *rand.Rand, n int) error {
 	case choice < 6 && c.lastMessage != nil:
 		message := c.lastMessage
 		c.lastMessage = nil
-		_, err := c.click(user, message)
+		_, err := c.click(user, message, []string{quickButton, quickButton, slowButton}[rng.IntN(3)])
 		return errors.Join(err, server.DeleteMessage(message.Channel, message.ID))
+	case choice == 6:
+		return c.submitForm(user)
+	case choice == 7:
+		return c.buy(user, n)
 	}
 	return c.say(user, "chat")
+}
+
+// buy has a user buy something for the guild. n is the number of the act.
+func (c *community) buy(user sim.ID, n int) error {
+	entitlement := map[string]any{"id": c.guild + sim.ID(n), "guild_id": c.guild, "user_id": user}
+	_, err := c.r.cluster.Sim.Dispatch(c.guild, discord.EventEntitlementCreate, entitlement)
+	return err
 }
 
 func (c *community) say(user sim.ID, text string) (err error) {

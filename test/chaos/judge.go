@@ -124,7 +124,8 @@ func (r *run) judge(ctx context.Context) {
 	r.judgeTickets(ctx, fates)
 	if r.worker != nil {
 		r.commands.judge(r.worker.judge(ctx, fates))
-		r.judgeClicks(ctx)
+		r.judgeClicks()
+		r.judgeFailedInteractions()
 		r.worker.judgeCount(ctx)
 	} else {
 		r.commands.judge(r.commands.storedEffects(ctx))

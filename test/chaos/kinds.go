@@ -26,6 +26,7 @@ type kind struct {
 	nodes       int  // it needs at least this many nodes
 	renews      bool // Discord ends a session
 	ofWorker    bool // it needs a worker, and touches nothing else
+	needsWorker bool // it needs a worker, and touches something else
 	ofParts     bool // it needs a worker with parts
 	ofWhole     bool // it needs a worker without parts
 	ofHome      bool // it needs a worker with a home node
@@ -125,6 +126,10 @@ var kinds = []kind{
 	{name: "rest-cut", weight: 2, begin: atDiscord("rest_cut")},
 	{name: "rest-429", weight: 2, begin: atDiscord("rest_429")},
 	{name: "rest-delay", weight: 2, least: second, most: 8 * second, begin: atDiscord("rest_delay")},
+	{ // the deferrals of the restart fail
+		name: "rest-down", weight: 10, least: 3 * second, most: 8 * second, needsWorker: true,
+		then: []string{"worker-slow"}, begin: failRequests,
+	},
 
 	{name: "net-leader", weight: 5, least: 2 * second, most: 15 * second, network: true, begin: isolate(leader)},
 	{name: "net-owner", weight: 4, least: 2 * second, most: 15 * second, network: true, begin: isolate(owner)},
@@ -157,6 +162,7 @@ var kinds = []kind{
 	{name: "worker-takeover", weight: 10, most: 8 * second, ofWorker: true, ofHome: true, begin: takeOver},
 	{name: "worker-kill", weight: 16, most: 3 * second, ofWorker: true, ofWhole: true, begin: killWorker},
 	{name: "worker-restart", weight: 8, most: 3 * second, ofWorker: true, begin: restartWorker},
+	{name: "worker-slow", weight: 10, least: 3 * second, most: 5 * second, ofWorker: true, begin: restartSlowly},
 	{name: "worker-deploy", weight: 14, most: 3 * second, ofWorker: true, begin: deploy(codeWorks)},
 	{name: "worker-deploy-exits", weight: 6, most: 3 * second, ofWorker: true, begin: deploy(codeExits)},
 	{name: "worker-deploy-crashes", weight: 6, most: 3 * second, ofWorker: true, begin: deploy(codeCrashes)},

@@ -5,6 +5,8 @@ package chaos
 import (
 	"errors"
 	"fmt"
+	"math"
+	"net/http"
 
 	"github.com/botnode/botnode/discord/sim"
 )
@@ -53,6 +55,19 @@ func atDiscord(name string) func(*run, fault) (string, func(), error) {
 		r.inject(x)
 		return "Discord: " + describe(x), end, nil
 	}
+}
+
+// failRequests has Discord's API answer with 502 for the fault's length, while the gateway works. In one of three cases
+// only the first answers to interactions fail, and take effect all the same.
+func failRequests(r *run, f fault) (string, func(), error) {
+	x := sim.Fault{Kind: "rest_error", Status: http.StatusBadGateway, Count: math.MaxInt32}
+	x.MS = int(f.length.Milliseconds())
+	if f.rng().IntN(3) == 0 {
+		x.Bucket = "interactions.callback"
+		x.After = true
+	}
+	r.inject(x)
+	return "Discord: " + describe(x), func() {}, nil
 }
 
 func describe(x sim.Fault) string {

@@ -62,6 +62,24 @@ func restartWorker(r *run, f fault) (string, func(), error) {
 	return "the worker is restarted", func() {}, err
 }
 
+// slowStart is how much longer a slow process takes to log in, and how long it loads then. Each outlasts the time after
+// which a command is deferred.
+const slowStart = 5 * second / 2
+
+// restartSlowly restarts the worker, whose processes are slow if they are launched while the fault lasts.
+func restartSlowly(r *run, f fault) (string, func(), error) {
+	r.worker.slowRestarts.Add(1)
+	end := func() { r.worker.slowRestarts.Add(-1) }
+	err := r.operate(f, func(ctx context.Context, n *node) error {
+		_, err := n.client.Worker().RestartWithin(ctx, 0) // a quiet moment might come only after the fault
+		return err
+	})
+	if err != nil {
+		end()
+	}
+	return "the worker is restarted, and starts slowly", end, err
+}
+
 // deployment is a release that an operator has sent.
 type deployment struct {
 	code string

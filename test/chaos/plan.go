@@ -143,7 +143,7 @@ func (o options) has(k *kind) bool {
 	canShiftClocks := clocksJump && o.bin != ""
 	lacksClocks := k.clock && !canShiftClocks
 	lacksProcesses := k.pauses && o.virtual
-	lacksWorker := (k.ofWorker && !o.worker) || (k.ofParts && !o.parts) || (k.ofWhole && o.parts)
+	lacksWorker := ((k.ofWorker || k.needsWorker) && !o.worker) || (k.ofParts && !o.parts) || (k.ofWhole && o.parts)
 	lacksHome := k.ofHome && !o.hasHome()
 	lacksAnything := lacksNetwork || lacksDisks || lacksClocks || lacksProcesses || lacksWorker || lacksHome
 	isOfOtherSeeds := (k.ofEvenSeeds && o.seed%2 == 1) || (k.ofFewSeeds && o.seed%5 != 2)

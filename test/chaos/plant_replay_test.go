@@ -21,28 +21,52 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-func TestJudgeFindsABrokenReplay(t *testing.T) {
-	wantNewChat := make([]string, 1) // the plant fills in its message
+func TestJudgeFindsABrokenRule(t *testing.T) {
+	// The plants fill in their events.
+	wantPausedChat := make([]string, 1)
+	wantNewChat := make([]string, 1)
 	findPlanted(t, map[string]planted{
-		"chat from after the login gives way to newer chat": {func(r *run) {
-			r.happen(r.cluster.T.Context(), fault{kind: kindOf("worker-kill"), length: 3 * second})
+		"a restart replays everything": {func(r *run) {
+			r.cluster.OK(names[0], "config", "set", "worker_replay=all")
+			r.whileAway(func() {
+				c := r.communities[0]
+				_, err := c.click(c.members[0], r.chat(c.members[0]), quickButton)
+				r.cluster.Must(err)
+			})
+		}, []string{
+			"it came during an absence, and has run", "it came after the login, and has waited",
+			"was deferred, though no listener was running it",
+		}, withWorker},
+		"chat of a long pause runs": {func(r *run) {
+			running := r.worker.running()
+			running.Pause() // its node doesn't know, and so mutes nothing
+			time.Sleep(second)
+			wantPausedChat[0] = fmt.Sprint("the event chat/", r.chat(r.newMember()).ID)
+			time.Sleep(longPause)
+			running.Resume()
+		}, wantPausedChat, withWorker},
+		"chat from after the login stays out": {func(r *run) {
+			r.whileAway(func() {})
 			defer r.ignore(isOfCommunity)()
-			author := r.newMember()
-			wantNewChat[0] = fmt.Sprint("the event chat/", r.chat(author).ID)
-			time.Sleep(replacedAfter + second)
-			r.chat(author)
+			wantNewChat[0] = fmt.Sprint("the event chat/", r.chat(r.newMember()).ID)
 			time.Sleep(second)
 		}, wantNewChat, withWorker},
-		"a message stays out, and its deletion runs": {func(r *run) {
-			defer r.ignore(func(e *testworker.Event) bool { return e.Type == discord.EventMessageCreate })()
-			r.chatAndDelete()
-		}, []string{"has stayed out, and its deletion has run"}, withWorker},
+		"an entitlement of an absence stays out": {func(r *run) {
+			defer r.ignore(func(e *testworker.Event) bool { return e.Type == discord.EventEntitlementCreate })()
+			r.whileAway(func() { r.cluster.Must(r.communities[0].buy(r.newMember(), 1000)) })
+		}, []string{"the event entitlement/"}, withWorker},
+		"a command runs after Discord has refused its deferral": {func(r *run) {
+			r.happen(r.cluster.T.Context(), fault{kind: kindOf("rest-down"), length: 2 * answerWindow, seed: 1})
+			time.Sleep(second)
+			r.runAgain(commandJob(2))
+		}, []string{"the user of command/2 of 1.8s saw it fail at 4.8s"}, withReruns},
+		"a deferred command is skipped": {func(r *run) {
+			defer r.ignore(func(e *testworker.Event) bool { return e.Type == discord.EventInteractionCreate })()
+			r.whileAway(func() {})
+		}, []string{"it has never begun, though no node of the worker was lost"}, withWorker},
 		"an acknowledged click is skipped in silence": {func(r *run) {
 			r.skipClick(`{"type":6}`)
 		}, []string{"was acknowledged, and has ended in silence"}, withWorker},
-		"a skipped click isn't listed": {func(r *run) {
-			r.skipClick(fmt.Sprintf(`{"type":4,"data":{"content":%q}}`, deferral.Unanswered))
-		}, []string{"it has 0 of the 1 clicks that were deferred and skipped"}, withWorker},
 	})
 }
 
@@ -66,12 +90,7 @@ func TestJudgeFindsWhatIsBesideAnExcuse(t *testing.T) {
 		}, []string{"was cut short"}, withWorker},
 		"a listener that has succeeded runs again after its node was blocked": {func(r *run) {
 			r.whileBlocked(workersNode, func() { time.Sleep(second) })
-			job := messageJob(4)
-			again, _ := r.worker.lastRun(job)
-			again.began = time.Now()
-			r.worker.mu.Lock()
-			defer r.worker.mu.Unlock()
-			r.worker.runs[job] = append(r.worker.runs[job], &again)
+			r.runAgain(messageJob(4))
 		}, []string{"has run message/4 at"}, withReruns},
 		"a user who has an answer is told that there was none": {func(r *run) {
 			options := []map[string]any{{"name": "n", "type": 4, "value": 1000}}
@@ -90,6 +109,31 @@ func TestJudgeFindsWhatIsBesideAnExcuse(t *testing.T) {
 			r.cluster.OK(names[0], "kv", "put", testbot.BeganPrefix+"2", now)
 		}, []string{"has expired, and a run that began"}, nil},
 	})
+}
+
+// whileAway restarts the worker slowly, and does something while it has no process. It returns when the new one has
+// loaded, and has had time for its backlog.
+func (r *run) whileAway(do func()) {
+	old := r.worker.running()
+	_, end, err := restartSlowly(r, fault{})
+	r.cluster.Must(err)
+	defer end()
+	wait.Until(r.cluster.T, "the old process has ended", func() bool { return !old.Alive() })
+	do()
+	wait.Until(r.cluster.T, "the new process has loaded", func() bool {
+		running := r.worker.running()
+		return running != nil && !running.Timeline().LoadedAt.IsZero()
+	})
+	time.Sleep(answerWindow)
+}
+
+// runAgain adds a run of a job to the books, which begins now.
+func (r *run) runAgain(job string) {
+	again, _ := r.worker.lastRun(job)
+	again.began = time.Now()
+	r.worker.mu.Lock()
+	defer r.worker.mu.Unlock()
+	r.worker.runs[job] = append(r.worker.runs[job], &again)
 }
 
 // ignore keeps some events from the worker's listeners.
@@ -128,7 +172,7 @@ func (r *run) skipClick(answer string) {
 	c := r.communities[0]
 	message := r.chat(c.members[0])
 	defer r.ignore(func(e *testworker.Event) bool { return e.Type == discord.EventInteractionCreate })()
-	sent, err := c.click(c.members[0], message)
+	sent, err := c.click(c.members[0], message, quickButton)
 	r.cluster.Must(err)
 	r.postPastTheNodes(fmt.Sprintf("/interactions/%d/%s/callback", sent.ID, sent.Token), answer)
 	time.Sleep(second / 4)

@@ -64,7 +64,7 @@ func TestJudgeFindsWhatIsPlanted(t *testing.T) {
 			channel := map[string]any{"id": r.cluster.Sim.TextChannels(guild)[0], "guild_id": guild, "name": "planted"}
 			_, err = r.cluster.Sim.Dispatch(guild, "CHANNEL_UPDATE", channel)
 			r.cluster.Must(err)
-		}, []string{"isn't superseded, and it has never begun", "it has the channels"}, withWorker},
+		}, []string{"it has never begun", "it has the channels"}, withFullReplay},
 		"late answers while a machine is sick": {func(r *run) {
 			plantSickness(r, sickness{avoidedFor: 40 * second}, answerLimit+2*second, func() func() {
 				return r.around(r.others(nil), []int{testcluster.Discord}, severed)
@@ -131,6 +131,11 @@ func plantSickness(r *run, s sickness, length time.Duration, harm func() (end fu
 }
 
 func withWorker(o *options) { o.worker = true }
+
+func withFullReplay(o *options) {
+	o.worker = true
+	o.replaysAll = true
+}
 
 func withReruns(o *options) {
 	o.worker = true

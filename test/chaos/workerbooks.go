@@ -19,6 +19,8 @@ type workerBooks struct {
 	r        *run
 	launches atomic.Uint64 // counts the processes, even those that have ended before they loaded
 	deploys  sync.Map      // of each deploy's id to its deployment
+	// slowRestarts counts the faults during which processes start slowly.
+	slowRestarts atomic.Int32
 	// asksForKeys brings reruns back without the judge's knowledge: a planted fault that must be found.
 	asksForKeys atomic.Bool
 	// ignores is another planted fault: it chooses events that reach no listener.
@@ -33,6 +35,7 @@ type workerBooks struct {
 	settings  []settingsPut
 	variables []variableChange
 	stops     []*workerStop
+	slowTimes []span // in which a slow process was starting
 	misses    []cacheMiss
 	execs     map[uint64]*execRun // by execOrder.ID
 	deadJobs  map[string]bool     // those that excuseDeadLetter has excused
@@ -41,13 +44,14 @@ type workerBooks struct {
 // workerStart is a process that has loaded its files.
 type workerStart struct {
 	*testworker.Process
-	launched, at time.Time
-	code         string
-	deploy       uint64
-	jobs         []string // the jobs that its state file had
-	settings     string
-	killed       bool      // by killPart, which may have killed its manager instead
-	endedAt      time.Time // zero while it lives
+	launched, at  time.Time
+	code          string
+	deploy        uint64
+	jobs          []string // the jobs that its state file had
+	settings      string
+	killed        bool      // by killPart, which may have killed its manager instead
+	endedAt       time.Time // zero while it lives
+	wasTerminated bool      // by a SIGTERM
 }
 
 func (s *workerStart) works() bool { return s.code == codeWorks || s.code == codeMigrates }
@@ -87,12 +91,20 @@ func (w *workerBooks) noteStart(p *workerProgram, settings string) {
 	}
 	w.starts = append(w.starts, start)
 	p.AfterEnd(func() {
+		wasTerminated := p.Timeline().WasTerminated
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		start.endedAt = time.Now()
+		start.wasTerminated = wasTerminated
 	})
 	w.r.o.logf("%7.1fs  the worker's process %d starts%s: release %d, which %s, in %s",
 		w.r.since(time.Now()), len(w.starts), describePart(p.Process), p.Release, p.code, p.Dir)
+}
+
+func (w *workerBooks) noteSlowStart() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.slowTimes = append(w.slowTimes, span{time.Now(), time.Now().Add(2 * slowStart)})
 }
 
 func (w *workerBooks) noteRun(p *workerProgram, e *testworker.Event, job string, isAwaited bool) *listenerRun {
@@ -158,7 +170,7 @@ func (w *workerBooks) running() *workerStart {
 }
 
 // signsOfLife are the moments at which a listener has ended, or a release that can't answer was started, and the times
-// for which an operator has stopped the worker, or an excused call has held it up.
+// for which an operator has stopped the worker, or its own slow start has held it up.
 func (w *workerBooks) signsOfLife() (moments []span) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -174,6 +186,7 @@ func (w *workerBooks) signsOfLife() (moments []span) {
 			}
 		}
 	}
+	moments = append(moments, w.slowTimes...)
 	for _, stop := range w.stops {
 		moments = append(moments, stop.possible)
 	}

@@ -78,10 +78,7 @@ func (w *workerBooks) problemsWithoutReruns(m fate, answers []time.Time, effects
 	if w.r.restoredMeanwhile(m.at, answers) {
 		return problems
 	}
-	run, hasBegun := w.lastRun(messageJob(m.n))
-	if m.counts && !hasBegun {
-		problems = append(problems, w.problemsOfMissing(m.said)...)
-	}
+	run, _ := w.lastRun(messageJob(m.n))
 	isOwed := !run.ended.IsZero() && run.err == nil
 	if len(answers) > 1 || (isOwed && len(answers) == 0) {
 		problems = append(problems, fmt.Sprintf("its answer is shown %d times", len(answers)))
@@ -94,13 +91,8 @@ func (w *workerBooks) problemsWithoutReruns(m fate, answers []time.Time, effects
 	return problems
 }
 
-// problemsOfMissing judges a job that has never begun. Only the loss of a process together with its node explains that.
-// Events begin in order, so the loss must have come before the next message of the same shard and process began.
-func (w *workerBooks) problemsOfMissing(m said) []string {
-	return w.problemsOfMissedTurn(span{m.at, w.nextBeginning(m)})
-}
-
-// problemsOfMissedTurn is problemsOfMissing for a job that should have begun in a span of time.
+// problemsOfMissedTurn judges a job that should have begun in a span of time, whether or not the worker was away. Only
+// the loss of a process together with its node explains that it hasn't.
 func (w *workerBooks) problemsOfMissedTurn(turn span) []string {
 	w.r.result.neverBegun++
 	w.mu.Lock()
@@ -146,7 +138,7 @@ func (w *workerBooks) judgeInterruption(job string, run *listenerRun) {
 	}
 	w.r.result.interrupted++
 	lifetime := span{run.began, run.start.life().to}
-	if !w.mayBeCutShort(run, lifetime.to) {
+	if !w.mayBeCutShort(run, lifetime.to) && !w.mayMissDrain(job, run) {
 		w.r.violate("the worker's run of %s from %.1fs was cut short at %.1fs, though nothing has crashed",
 			job, w.r.since(lifetime.from), w.r.since(lifetime.to))
 	}
@@ -159,6 +151,13 @@ func (w *workerBooks) mayBeCutShort(run *listenerRun, before time.Time) bool {
 	hasSucceeded := !run.ended.IsZero() && run.err == nil
 	hadShortDrain := !hasSucceeded && w.r.wasBlocked(run.start.Dir, during)
 	return run.start.mayHaveCrashed() || w.r.mayInterruptWorker(during) || hadShortDrain
+}
+
+// mayMissDrain reports whether a planned end may have cut a job's run short. A process without a successor takes events
+// until its SIGTERM, so it can't wait for them all. Only a slash command can be left to the next process instead.
+func (w *workerBooks) mayMissDrain(job string, run *listenerRun) bool {
+	canWait := w.r.o.replaysAll || strings.HasPrefix(job, commandPrefix)
+	return !canWait && run.isInterrupted() && run.start.wasTerminated
 }
 
 // judgeCount checks that the status counts each event that was interrupted, or lost before it began.
@@ -252,7 +251,7 @@ func (c *commands) problemsOfInterruption(x command, answers []time.Time, acknow
 		c.r.result.notices++
 	}
 	if acknowledged && !hasBegun {
-		problems = append(problems, c.r.worker.problemsOfMissing(x.said)...)
+		problems = append(problems, c.r.worker.problemsOfMissedTurn(span{x.at, c.endOfTurn(x, notices)})...)
 	}
 	if acknowledged && run.ended.IsZero() && len(answers)+len(notices) == 0 && !run.hasOutlastedItsUser() {
 		problems = append(problems, "it was interrupted, and got neither an answer nor the notice")
@@ -267,6 +266,18 @@ func (c *commands) problemsOfInterruption(x command, answers []time.Time, acknow
 		problems = append(problems, "it got the notice after its answer")
 	}
 	return problems
+}
+
+// endOfTurn returns the time by which a command that has never begun must have been lost. Only in a full replay do
+// later messages wait for it.
+func (c *commands) endOfTurn(x command, notices []time.Time) time.Time {
+	switch {
+	case c.r.o.replaysAll:
+		return c.r.worker.nextBeginning(x.said)
+	case len(notices) > 0:
+		return notices[0]
+	}
+	return time.Now()
 }
 
 // judgeAnswersStay checks that users still see each answer that they were shown: no notice may replace one.

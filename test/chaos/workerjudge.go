@@ -61,7 +61,9 @@ func (w *workerBooks) judge(ctx context.Context, fates []fate) (effects map[stri
 		if w.r.o.runsListenersOnce() {
 			problemsOf = w.problemsWithoutReruns
 		}
-		for _, problem := range problemsOf(m, shown.of("worker", m.n), effects[messageJob(m.n)]) {
+		answers := shown.of("worker", m.n)
+		problems := problemsOf(m, answers, effects[messageJob(m.n)])
+		for _, problem := range append(problems, w.problemsOfDelivery(m, answers)...) {
 			w.r.violate("the worker's message %d of %.1fs: %s", m.n, w.r.since(m.at), problem)
 			w.logRuns(messageJob(m.n))
 		}
@@ -113,6 +115,15 @@ func (w *workerBooks) effects(ctx context.Context) (map[string]int, error) {
 	return effects, err
 }
 
+// problemsOfDelivery checks a message against the rule of absences.
+func (w *workerBooks) problemsOfDelivery(m fate, answers []time.Time) []string {
+	a := m.arrival(messageJob(m.n))
+	if _, hasBegun := w.lastRun(a.job); !hasBegun && m.counts && !w.r.restoredMeanwhile(m.at, answers) {
+		return w.problemsOfMissing(a, w.nextBeginning(m.said))
+	}
+	return w.problemsOfRuns(a)
+}
+
 func (w *workerBooks) problemsOf(m fate, answers []time.Time, effects int) (problems []string) {
 	if effects > 1 {
 		problems = append(problems, fmt.Sprintf("it has taken effect %d times", effects))
@@ -120,12 +131,15 @@ func (w *workerBooks) problemsOf(m fate, answers []time.Time, effects int) (prob
 	if w.r.restoredMeanwhile(m.at, answers) {
 		return problems
 	}
-	isOwed := m.counts && !w.hasGivenUp(messageJob(m.n))
+	// problemsOfDelivery judges a message that has never begun.
+	run, hasBegun := w.lastRun(messageJob(m.n))
+	counts := m.counts && hasBegun && !w.mayMissDrain(messageJob(m.n), &run)
+	isOwed := counts && !w.hasGivenUp(messageJob(m.n))
 	lacksAnswer := isOwed && len(answers) == 0
 	if len(answers) > 1 || lacksAnswer {
 		problems = append(problems, fmt.Sprintf("its answer is shown %d times", len(answers)))
 	}
-	mustHaveEffect := (m.counts && !w.isDead(messageJob(m.n))) || len(answers) > 0
+	mustHaveEffect := (counts && !w.isDead(messageJob(m.n))) || len(answers) > 0
 	if mustHaveEffect && effects == 0 {
 		problems = append(problems, "the file lacks it")
 	}
@@ -153,7 +167,7 @@ func (w *workerBooks) judgeRuns(job string, runs []*listenerRun) {
 		if earlier.start == run.start {
 			w.r.violate("one process of the worker has run %s twice", job)
 		}
-		if !w.mayBeCutShort(earlier, run.began) {
+		if !w.mayBeCutShort(earlier, run.began) && !w.mayMissDrain(job, earlier) {
 			w.r.violate("the worker has run %s at %.1fs and again at %.1fs, though nothing has crashed",
 				job, w.r.since(earlier.began), w.r.since(run.began))
 		}

@@ -67,6 +67,11 @@ func (w *workerBooks) script(process *testworker.Process) {
 	}
 	rng := rand.New(rand.NewPCG(w.r.o.seed, w.launches.Add(1)-1))
 	p.Sleep(between(rng, 50*time.Millisecond, 800*time.Millisecond))
+	if w.slowRestarts.Load() > 0 {
+		w.noteSlowStart()
+		p.LoadsFor = slowStart
+		p.Sleep(slowStart)
+	}
 	if w.r.isOnBrokenHome(process) {
 		p.Exit(1)
 	}

@@ -39,6 +39,8 @@ type library struct {
 	*Process
 	listener Listener
 	link     *link.Conn
+	// These counts change only inside Do.
+	shardsLoggedIn, shardsLoaded int
 }
 
 // Serve logs in, and has the listener handle the events. As an add-on does, it ends the process with the code 1 when

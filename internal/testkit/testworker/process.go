@@ -38,8 +38,8 @@ type Process struct {
 	Leaked atomic.Uint64
 	// Cache is its library's cache.
 	Cache Cache
-	// LoggedInAt is when its first READY came, or nil.
-	LoggedInAt atomic.Pointer[time.Time]
+	// LoadsFor is how long its ready listeners take. A script sets it before Serve.
+	LoadsFor time.Duration
 
 	system     *system
 	output     func(worker.Line) // may be nil
@@ -55,6 +55,7 @@ type Process struct {
 	exit     worker.Exit
 	children []*Process
 	onTerm   func() // may be nil
+	timeline Timeline
 }
 
 // terminated is how a process ends that has no handler of SIGTERM.
@@ -205,19 +206,23 @@ func (p *Process) end(exit worker.Exit) {
 	}
 }
 
-func (p *Process) pause() {
+// Pause does what SIGSTOP does. Any goroutine may call it.
+func (p *Process) Pause() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.resumed == nil {
 		p.resumed = make(chan struct{})
+		p.timeline.Pauses = append(p.timeline.Pauses, Pause{From: time.Now()})
 	}
 }
 
-func (p *Process) resume() {
+// Resume does what SIGCONT does.
+func (p *Process) Resume() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.resumed != nil {
 		close(p.resumed)
 		p.resumed = nil
+		p.timeline.Pauses[len(p.timeline.Pauses)-1].To = time.Now()
 	}
 }

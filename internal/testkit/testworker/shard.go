@@ -17,6 +17,8 @@ type shard struct {
 	id       int
 	gateway  *websocket.Conn
 	loggedIn chan struct{} // closed when READY has come
+	// identifiedAt is when it last sent an IDENTIFY.
+	identifiedAt time.Time
 
 	// The node wants to be told when an event in confirm begins, and when an event in pace is idle.
 	confirm, pace map[uint64]bool
@@ -78,6 +80,7 @@ func (s *shard) logIn(intents discord.Intents) (err error) {
 		return err
 	}
 	s.awaitTurn()
+	s.identifiedAt = time.Now()
 	identify := map[string]any{"token": s.key, "intents": intents}
 	if !s.Shards.IsZero() {
 		identify["shard"] = []int{s.id, s.Shards.Total}
@@ -113,7 +116,7 @@ func (s *shard) readGateway() (mayReconnect bool) {
 		isAboutGuild := m.T == discord.EventGuildCreate || m.T == discord.EventGuildDelete
 		switch {
 		case m.T == discord.EventReady:
-			s.LoggedInAt.CompareAndSwap(nil, new(time.Now()))
+			s.noteLogin()
 			close(s.loggedIn)
 			var ready struct{ Guilds []struct{} }
 			_ = json.Unmarshal(m.D, &ready) // the node has encoded it
@@ -132,9 +135,23 @@ func (s *shard) readGateway() (mayReconnect bool) {
 }
 
 func (s *shard) reportReadyIf(hasAllGuilds bool) {
-	if hasAllGuilds {
-		s.report(link.Message{Op: link.OpReady, Shards: []int{s.id}})
+	if !hasAllGuilds {
+		return
 	}
+	if s.LoadsFor == 0 {
+		s.reportLoaded()
+		return
+	}
+	s.report(link.Message{Op: link.OpReady, Shards: []int{s.id}, Busy: true})
+	s.Go(func() {
+		s.Sleep(s.LoadsFor)
+		s.reportLoaded()
+	})
+}
+
+func (s *shard) reportLoaded() {
+	s.noteLoaded()
+	s.report(link.Message{Op: link.OpReady, Shards: []int{s.id}})
 }
 
 // obey carries out an order that has come among the events.

@@ -52,8 +52,8 @@ type program struct{ p *Process }
 
 func (g program) PID() int                { return g.p.PID }
 func (g program) Exited() <-chan struct{} { return g.p.life.Done() }
-func (g program) Pause()                  { g.p.signalGroup((*Process).pause) }
-func (g program) Resume()                 { g.p.signalGroup((*Process).resume) }
+func (g program) Pause()                  { g.p.signalGroup((*Process).Pause) }
+func (g program) Resume()                 { g.p.signalGroup((*Process).Resume) }
 func (program) LastLines() string         { return "" }
 func (program) LackOfMemory() string      { return "" }
 
