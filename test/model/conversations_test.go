@@ -119,6 +119,37 @@ func TestListenersRunOnce(t *testing.T) {
 	}
 }
 
+// TestAbsences makes the histories of TestConversations again, with the default for worker_replay.
+func TestAbsences(t *testing.T) {
+	for name, tune := range map[string]func(*Knobs){
+		"once":   func(k *Knobs) { k.RunsOnce = true },
+		"reruns": func(*Knobs) {},
+		"stops":  func(k *Knobs) { k.RunsOnce, k.Stops = true, true },
+	} {
+		t.Run(name, func(t *testing.T) {
+			o := Options{Seed: *only, Tune: func(k *Knobs) {
+				tuneConversations(k)
+				k.Absences = true
+				tune(k)
+			}}
+			if o.Seed != 0 {
+				replay(t, o)
+				return
+			}
+			v, stats := search(*first, cmp.Or(*seeds, conversationHistories()/3), o)
+			if v != nil {
+				o.Seed = v.Seed
+				replay(t, o)
+				return
+			}
+			if stats.Muted == 0 {
+				t.Errorf("no event was muted: %+v", stats)
+			}
+			t.Logf("%d histories with %d events: %d muted", stats.Histories, stats.Events, stats.Muted)
+		})
+	}
+}
+
 // spared returns the stages in which no process has died, or no node.
 func spared(stats *Stats) (list []stage) {
 	for st := range stages {

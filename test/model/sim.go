@@ -55,7 +55,7 @@ type Stats struct {
 	Renewed                                                        int // sessions that were ended for other intents
 	Succeeded, Unsure                                              int // successions, and those without agreement
 	Copies, Deploys, Lingered                                      int // of a worker
-	Stops, Notices                                                 int // of a worker
+	Stops, Notices, Muted                                          int // of a worker
 	Interrupted, LostUnbegun, InterruptionNotices                  int // of a worker whose listeners run once
 	ProcessDeaths, NodeDeaths                                      [stages]int
 	End                                                            Time
@@ -93,6 +93,7 @@ func (s *Stats) add(o Stats) {
 	s.Lingered += o.Lingered
 	s.Stops += o.Stops
 	s.Notices += o.Notices
+	s.Muted += o.Muted
 	s.Interrupted += o.Interrupted
 	s.LostUnbegun += o.LostUnbegun
 	s.InterruptionNotices += o.InterruptionNotices

@@ -40,6 +40,7 @@ type supervisor struct {
 	rules          *protocol.Supervisor
 	paused, closed bool
 	leaving        bool
+	pauseNotes
 }
 
 func newWorkerHost(n *node) *workerHost {
@@ -71,7 +72,10 @@ func (h *workerHost) connect(id uint64) {
 			Supervisor: id, Name: h.ref.ID, Standby: k.Standby, Overlap: k.Overlap,
 			StartTimeoutMS: startTimeout.Milliseconds(), DrainTimeoutMS: drainTimeout.Milliseconds(),
 			LoadTimeoutMS: loadTimeout.Milliseconds(), QuietTimeoutMS: quietTimeout.Milliseconds(), Pace: true,
-			Reruns: link.RerunsCrash,
+			Reruns: link.RerunsCrash, Replay: link.ReplayAll,
+		}
+		if k.Absences {
+			settings.Replay = link.ReplayCurrent
 		}
 		if k.RunsOnce {
 			settings.Reruns = link.RerunsAuto
@@ -118,6 +122,9 @@ func (h *workerHost) obey(l *supervisor, m link.Message) {
 	switch m.Op {
 	case link.OpBeat:
 		l.paused = !m.Fresh
+		if m.Fresh {
+			l.noteFreshBeat(h.s.now)
+		}
 	case link.OpLeft:
 		h.disconnect(l)
 	case link.OpStop:
@@ -191,7 +198,12 @@ func (h *workerHost) carryOut() {
 			s.tracef("copy %d runs event %d", a.Copy, a.Entry.Pos)
 			s.workers.judgeRoute(s.workers.byID[a.Copy], a.Entry)
 			s.workers.judgeRefusedRun(a.Copy, a.Entry)
-			s.workers.judgeRun(a.Copy, a.Entry.Pos)
+			s.workers.judgeLateRun(s.workers.byID[a.Copy], a.Entry)
+			s.workers.judgeFailedRun(s.workers.byID[a.Copy], a.Entry)
+			s.workers.judgeRun(a.Copy, a.Entry)
+		case protocol.Missed:
+			s.tracef("copy %d mutes event %d", a.Copy, a.Entry.Pos)
+			s.workers.judgeMissed(s.workers.byID[a.Copy], a.Entry)
 		case protocol.Finished:
 			p := s.workers.byID[a.Copy]
 			p.finished[a.Pos] = !p.halted

@@ -15,7 +15,7 @@ import (
 // generation ends when the cluster is restored from a backup. With Knobs.Overlap, a new program starts while the old
 // one still serves.
 
-// workerJudge checks the worker's processes (copies) against the invariants W1 to W19 of docs/design/model.md.
+// workerJudge checks the worker's processes (copies) against the invariants W1 to W23 of docs/design/model.md.
 type workerJudge struct {
 	s        *Sim
 	programs []*program
@@ -78,12 +78,16 @@ func (w *workerJudge) judgeLaunch(p *program) {
 
 // judgeRun checks that an event runs again only if its copy has stopped before finishing it (W2), and that events run
 // only in a program that has loaded (W15).
-func (w *workerJudge) judgeRun(id, pos uint64) {
+func (w *workerJudge) judgeRun(id uint64, e *fsm.Entry) {
 	p := w.byID[id]
+	pos := e.Pos
+	if x := w.users.of(e); x != nil {
+		x.hasBegun = true
+	}
 	if w.fenced(p) {
 		return
 	}
-	if !p.ready && p.script != noAddon {
+	if !p.ready && p.script != noAddon && w.waitsForLoading(e) {
 		w.s.fail("W15", "copy %d runs event %d before it has loaded", id, pos)
 	}
 	key := eventKey{p.generation, pos}
@@ -141,6 +145,7 @@ func (w *workerJudge) judgeCommand(c command, st *fsm.State) {
 		w.judgeCopies(c, &before)
 		w.judgeHandover(c, &before)
 		w.noteCopies(&before)
+		w.noteActiveCopy()
 		w.judgeStop(b, &before)
 		w.judgeFinished(b, &before)
 	}

@@ -94,6 +94,7 @@ func (h *workerHost) postDeferral(a protocol.Defer, x *interaction) {
 	h.pass(recorded, w.responsible(x), func() {
 		h.ask(func() { outcome = w.users.callback(x, shows, r.Private) }, func() {
 			if outcome == deferral.Accepted {
+				w.judgeDeferredClick(x, r)
 				h.pass(unsaved, w.responsible(x), save)
 				return
 			}
@@ -185,7 +186,7 @@ func (p *program) beginAnswer(x *interaction) (in *protocol.Interaction, a proto
 	}
 	h.view(func(s *fsm.State, _ *fsm.Bot) {
 		in = h.rules.Interaction(s, botName, x.token())
-		a = h.rules.BeginAnswer(s, in, kind, x.asks == askPrivate)
+		a = h.rules.BeginAnswer(s, in, kind)
 	})
 	if x.asks != askPrivate {
 		p.copy.WroteAnswer(in, kind, "f")

@@ -23,13 +23,12 @@ func (w *workerJudge) responsible(x *interaction) *program {
 	return w.programs[len(w.programs)-1]
 }
 
-// judgeDeferral checks that a deferral is committed before it is sent, and that it is public only for a command that
-// answers publicly (W12).
+// judgeDeferral checks that a deferral is committed before it is sent, and that its "thinking" is private (W12).
 func (w *workerJudge) judgeDeferral(x *interaction, r deferral.Record) {
 	uncommitted := r.Type == 0
 	// Clicks, and only clicks, get a deferred update.
 	wrongType := (r.Type == deferral.DeferredUpdate) != (x.asks == askClick)
-	wronglyPublic := r.Type == deferral.Deferred && !r.Private && x.asks != askMenu
+	wronglyPublic := r.Type == deferral.Deferred && !r.Private
 	if uncommitted || wrongType || wronglyPublic {
 		w.s.fail("W12", "event %d, which asks for %q, is deferred as %+v", x.pos, x.asks, r)
 	}
@@ -78,7 +77,7 @@ func (w *workerJudge) expectAnswer(e *fsm.Entry) {
 	x.pos = e.Pos
 	// Expect nothing if messages may be lost or late in this history, if the interaction can't be deferred or needs no
 	// answer, or if it has reached the journal late.
-	mayGoUnanswered := x.asks == askForm || x.asks == askNothing
+	mayGoUnanswered := x.asks == askForm || x.asks == askNothing || (x.asks == askClick && s.knobs.Absences)
 	if x.cameDuringStop {
 		mayGoUnanswered = false
 	}

@@ -50,6 +50,7 @@ type program struct {
 	halted     bool
 	finished   map[uint64]bool // the events that it has reported before it was halted
 	talkNotes
+	absenceNotes
 }
 
 func (h *workerHost) launch(a protocol.Start) {
@@ -129,7 +130,12 @@ func (p *program) identify() {
 		if !ok || r.Code != fsm.OK || p.exited {
 			return
 		}
-		c.Begin(protocol.Origin{From: r.Version, Last: r.Version, KeyPrefix: "k"})
+		p.loginAt = h.s.now
+		h.view(func(_ *fsm.State, b *fsm.Bot) { p.loginPos = b.LastPos })
+		if h.s.knobs.Absences { // some are muted as being about an earlier connection, without a protocol.Missed
+			h.s.workers.excuseVoiceEvents(h)
+		}
+		c.Begin(protocol.Origin{From: r.Version, Last: p.loginPos, KeyPrefix: "k"})
 		if p.stream, err = c.AddStream(h.local(), p, protocol.Identify{Shards: 1, Passes: isForWorker}); err == nil {
 			p.getReady()
 		}
@@ -218,8 +224,14 @@ func (p *program) read() {
 		case bytes.HasSuffix(it.Tag, []byte(`"run"}`)):
 			p.begin(it.Pos)
 		case it.Tag == nil:
-			var orders struct{ Run []uint64 }
+			var orders struct {
+				Run    []uint64
+				Active bool
+			}
 			_ = json.Unmarshal(it.Raw, &orders) // if it fails, the events stay unfinished
+			if orders.Active {
+				p.toldAt = p.h.s.now
+			}
 			for _, pos := range orders.Run {
 				p.begin(pos)
 			}

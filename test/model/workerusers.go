@@ -54,6 +54,7 @@ type interaction struct {
 	pos            uint64
 	writers        []*program // of its menu
 	cameDuringStop bool
+	hasBegun       bool // a node has given it to a program to run
 }
 
 func (x *interaction) token() string { return x.id.String() }
@@ -73,18 +74,19 @@ func (s *Sim) wall() int64 {
 	return discord.Snowflake(0).Time().Add(s.now).UnixMilli()
 }
 
-// vary moves some messages to the voice guild, and makes interactions of others.
+// vary moves some messages to the voice guild, and makes interactions of others. Their ids have the time.
 func (u *users) vary(e *fsm.Event) {
 	s := u.s
+	id := discord.Snowflake(uint64(s.now.Milliseconds())<<22 | s.discord.worlds)
 	if s.chance(0.4) {
 		if s.chance(0.5) {
 			e.Guild = voiceGuild
 			e.Lane = voiceGuild + 1
-			e.Raw = fmt.Appendf(nil, `{"id":"%d","guild_id":"%d","channel_id":"%d"}`, s.discord.worlds, e.Guild, e.Lane)
 		}
+		e.Raw = fmt.Appendf(nil, `{"id":"%d","guild_id":"%d","channel_id":"%d"}`, id, e.Guild, e.Lane)
 		return
 	}
-	x := &interaction{id: discord.Snowflake(uint64(s.now.Milliseconds())<<22 | s.discord.worlds), at: s.now}
+	x := &interaction{id: id, at: s.now}
 	x.asks = []string{askMenu, askMenu, askPrivate, askForm, askNothing}[s.rng.IntN(5)]
 	what := fmt.Sprintf(`"type":2,"data":{"name":%q}`, x.asks)
 	if n := len(u.menus); n > 0 && s.chance(0.4) {
