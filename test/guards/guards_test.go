@@ -45,7 +45,7 @@ func table() []guard {
 	return slices.Concat(stateGuards(), shardGuards(), storeGuards(), restoreGuards(), securityGuards(), discordGuards(),
 		chainGuards(),
 		proxyGuards(), workerGuards(), conversationGuards(), batchingGuards(), laterGuards(), modelGuards(),
-		connectionGuards(), interruptionGuards(), uptimeGuards())
+		connectionGuards(), interruptionGuards(), absenceGuards(), uptimeGuards())
 }
 
 // wanted returns the guards that the command line asks for: by name TestGuards takes

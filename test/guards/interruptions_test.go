@@ -6,7 +6,7 @@ func interruptionGuards() []guard {
 		{
 			name: "interruptions/allowance", protects: "An event begins only if the cluster knows that it may.",
 			file: "worker/protocol/waits.go",
-			cut:  "!d.isAllowed(v, e.Pos, again || d.pace.isReplaying())",
+			cut:  "!d.isAllowed(v, e.Pos, d.isPaced(e) && (again || d.pace.isReplaying()))",
 			with: "false",
 			pkg:  "test/model", test: "TestListenersRunOnce/workers",
 		},

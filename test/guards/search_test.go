@@ -31,6 +31,8 @@ var searchedGuards = []searchedGuard{
 	{"restore/drafts", "-chaos.kinds op-restore-idle -chaos.overlap 0 -chaos.time 15s", 400, `not everything is handled`},
 	{"files/hold-request", "", 200, `started without|the file lacks it`},
 	{"workers/last-ack", "", 100, `has begun twice`},
+	{"absences/muted", "-chaos.kinds worker-slow", 10, `it came during an absence, and has run`},
+	{"absences/outcome", "-chaos.kinds rest-down,worker-slow", 30, `saw it fail at .*, and its listener began`},
 	{"uptime/slow-disk", "-chaos.kinds sick-disk", 20, `sick-disk from .* were answered late`},
 	{"install/members", "-chaos.kinds op-forget-slow,member-demote,kill-unheard", 200, `members differ`},
 }

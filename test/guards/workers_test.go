@@ -100,8 +100,8 @@ func workerGuards() []guard {
 		{
 			name: "workers/unseen-deferral", protects: "A node that lags skips no command that another has deferred.",
 			file: "worker/protocol/stale.go",
-			cut:  "return !h.hasAppliedAllOf(lastChance)",
-			with: "return !h.hasAppliedAllOf(lastChance) && false",
+			cut:  "!h.hasAppliedAllOf(h.at.Now-millis(h.at.Wall-e.At)+answerWindow)",
+			with: "h == nil",
 			test: "TestOldCommandIsSkippedOnlyIfNoNodeHasDeferredIt",
 		},
 		{
@@ -119,10 +119,10 @@ func workerGuards() []guard {
 			test: "TestSuccessorStartsWhenTheOldProcessHasEnded",
 		},
 		{
-			name: "workers/loading", protects: "No event begins before the program has loaded.",
+			name: "workers/loading", protects: "No event that can wait begins before the program has loaded.",
 			file: "worker/protocol/waits.go",
-			cut:  "case d.copy.life.isLoading():\n\t\treturn waitForLoading\n\tcase !d.isDue",
-			with: "case !d.isDue",
+			cut:  "(e.isQueued || d.copy.ReplaysAll()) && d.copy.life.isLoading()",
+			with: "false",
 			test: "TestStandbyLoadsWhenItTakesOver",
 		},
 		{
@@ -217,9 +217,9 @@ func workerGuards() []guard {
 		},
 		{
 			name: "workers/held", protects: "A new copy doesn't run what the old one is running.",
-			file: "worker/protocol/delivery.go",
-			cut:  "if !v.owns(e.Pos) || d.copy.interactions.mayHaveUnseenDeferral(v, entry) {",
-			with: "if !v.me.Serves() || d.copy.interactions.mayHaveUnseenDeferral(v, entry) {",
+			file: "worker/protocol/held.go",
+			cut:  "case !v.owns(e.Pos) ||",
+			with: "case !v.me.Serves() ||",
 			pkg:  "test/model", test: "TestScenarios/workers",
 		},
 		{
@@ -235,13 +235,6 @@ func workerGuards() []guard {
 			cut:  "wasSent = e.Pos == pos",
 			with: "wasSent = false",
 			pkg:  "worker/protocol", test: "TestWhichChangesOvertakeABacklog",
-		},
-		{
-			name: "workers/not-away", protects: "A bot that wasn't away gets every event.",
-			file: "worker/protocol/superseded.go",
-			cut:  "!s.replaysAbsence || waited < lateAfter",
-			with: "waited < lateAfter",
-			test: "TestBotThatWasNotAwayGetsEveryEvent",
 		},
 		{
 			name: "workers/refused", protects: "An event whose request was refused is left to the next copy.",
@@ -328,10 +321,10 @@ func conversationGuards() []guard {
 			test: "TestCopyStaysWhileItAwaitsAUser",
 		},
 		{
-			name: "conversations/guess", protects: "A deferral is private in doubt.",
-			file: "internal/events/deferral/interaction.go",
-			cut:  "h != AnsweredPublicly",
-			with: "h == AnsweredPrivately",
+			name: "conversations/private", protects: "A node's deferral is private.",
+			file: "worker/protocol/deferrals.go",
+			cut:  "r.Private = r.Type == deferral.Deferred",
+			with: "r.Private = false",
 		},
 		{
 			name: "conversations/deferred-runs", protects: "A deferred interaction runs however late.",
