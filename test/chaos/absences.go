@@ -129,14 +129,16 @@ func (w *workerBooks) problemsOfRuns(a arrival) (problems []string) {
 	wasThere := func(p presence) bool { return p.meets(sent) && (p.start == run.start || w.r.o.reruns) }
 	isOfAbsence := !slices.ContainsFunc(w.presences(a.guild, longPause+pauseError), wasThere)
 	timeline := run.start.Timeline()
+	at := w.r.since(run.began)
+	waited := run.began.Sub(a.sent.to)
 	switch {
 	case isOfAbsence && a.isAlwaysOwed:
 		w.r.did("late-entitlement")
 	case isOfAbsence:
-		problems = append(problems, fmt.Sprintf("it came during an absence, and has run at %.1fs", w.r.since(run.began)))
-	case a.sent.from.Before(timeline.LoggedInAt):
-	case run.began.Sub(a.sent.to) > usualWay && !w.r.mayDelayEvents(span{a.sent.from, run.began}):
-		problems = append(problems, fmt.Sprintf("it came after the login, and has waited for %v", run.began.Sub(a.sent.to)))
+		problems = append(problems, fmt.Sprintf("it came during an absence, and has run at %.1fs", at))
+	case a.sent.from.Before(timeline.LoggedInAt): // it is a rerun, or has waited for the process's other shards
+	case waited > usualWay && !w.r.mayDelayEvents(span{a.sent.from, run.began}):
+		problems = append(problems, fmt.Sprintf("it came after the login, and has waited for %v", waited))
 	case run.began.Before(timeline.LoadedAt):
 		w.r.did("run-while-loading")
 	}

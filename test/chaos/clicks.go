@@ -149,7 +149,8 @@ func (r *run) judgeClicks() {
 // notice of a stop is no deferral. And if a process was lost just as it got the click, no node knows whether it began.
 func (r *run) wasDeferredForNobody(x click) bool {
 	records := r.cluster.Sim.Ledger().Interactions()
-	answeredAt := records[slices.IndexFunc(records, func(y sim.InteractionRecord) bool { return y.ID == x.id })].Answered
+	i := slices.IndexFunc(records, func(y sim.InteractionRecord) bool { return y.ID == x.id })
+	answeredAt := records[i].Answered
 	if run, hasBegun := r.worker.firstRun(clickJob(x.id)); hasBegun && !run.began.After(answeredAt) {
 		return false
 	}

@@ -86,7 +86,7 @@ type Knobs struct {
 	RunsOnce         bool // they have the default for reruns, and not link.RerunsCrash
 	Conversations    bool // the worker has jobs, interactions and voice, and may linger
 	Stops            bool // operators stop and resume the worker; it needs Conversations
-	Absences         bool // the worker has the default for worker_replay, and not link.ReplayAll; it needs Conversations
+	Absences         bool // the worker has the default for worker_replay; it needs Conversations
 	Calm             bool // nothing is lost or late, so that deadlines hold
 
 	Await bool // a leader of a new run waits for node c, for a while
