@@ -392,8 +392,8 @@ func (d deferrer) deferAfter(in *Interaction) (limit, least time.Duration, neede
 		// Work that no listener has awaited may yet answer. Its node would defer for it, but may be cut off.
 		isAwaitedElsewhere := d.bot.AwaitsFirstAnswerElsewhere(in.Pos, d.host.Self)
 		return deferral.Latest, beatEvery, d.list.defersForClients || isAwaitedElsewhere
-	case runsElsewhere: // the owner's node would defer it, but may be cut off
-		return deferral.Latest, beatEvery, !run.IsAnswered
+	case runsElsewhere: // the owner's node would defer it, but may be cut off. The event may also just be held there.
+		return deferral.Latest, beatEvery, !run.IsAnswered && mayWait
 	case run.HasOwner: // the owner is about to begin it, unless it is busy
 		return deferral.After, beatEvery, mayWait
 	}
