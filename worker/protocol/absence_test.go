@@ -373,6 +373,23 @@ func TestBotThatWasNotAwayGetsEveryEvent(t *testing.T) {
 	}
 }
 
+// The node applies a click and a message during a short pause, which outlasts the click's three seconds.
+func TestPausedProgramIsSentNoEventToRun(t *testing.T) {
+	r := newAbsence(usual)
+	p := r.login(link.Message{}, 0)
+	r.say()
+	p.pass(time.Second)
+	r.isCutOff = true
+	r.run(100 * ms)
+	r.commitAll(clicks)
+	r.say()
+	r.pause(4 * time.Second)
+	p.pass(time.Second)
+	if r.ran() != "MESSAGE_CREATE MESSAGE_CREATE" {
+		t.Errorf("%q ran", r.ran())
+	}
+}
+
 // Discord replays a message and a click from ten seconds ago, and then a member writes anew.
 func TestWhatDiscordReplaysOfAnAbsenceIsMissed(t *testing.T) {
 	for name, absence := range map[string]func(*rig) *program{

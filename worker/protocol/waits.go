@@ -8,6 +8,7 @@ import (
 // This file says what a worker's events wait for. The answers complete the status's sentence "events wait for ...".
 
 const (
+	waitForContact = "the process's node, which has lost contact with the cluster"
 	waitForLoading = "the program to load"
 	waitForReading = "the program, which is too busy to read them"
 )
@@ -15,6 +16,8 @@ const (
 // findWait returns what an event has to wait for, or "" if it may begin. again and suspect are as in Event.
 func (d *delivery) findWait(v *view, e *Event, again, suspect bool) string {
 	switch {
+	case !d.copy.supervisor.isFresh(d.host.at): // the paused program would begin it later, however old it is then
+		return waitForContact
 	case !d.events.mayBegin(d.now(), again, suspect): // a crash couldn't be traced to one event
 		return "earlier events of a backlog, which begin a few at a time"
 	case d.copy.interactions.isEarlyClick(e):
@@ -45,7 +48,7 @@ func (c *WorkerCopy) EventsWaitFor() string {
 	case c.isWaitingStandby() || c.lingering.hasBegun():
 		return ""
 	case !c.supervisor.isFresh(c.host.at):
-		return "the process's node, which has lost contact with the cluster"
+		return waitForContact
 	case !c.isServing():
 		return c.life.describeShutdown()
 	case c.status.isDraining():
