@@ -6,7 +6,7 @@ import (
 )
 
 // Version is the version of the library, and of the stock binary. `botnode version` adds the commit.
-const Version = "0.5.0"
+const Version = "0.6.0"
 
 // module is this library's path, and the stock binary's.
 const module = "github.com/botnode/botnode"

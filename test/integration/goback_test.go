@@ -28,11 +28,11 @@ type release struct {
 }
 
 // lastRelease is the newest release. Its rules may still be those of the present program.
-var lastRelease = release{testproc.LastRelease, 11}
+var lastRelease = release{testproc.LastRelease, 12}
 
 // The releases that have `botnode deploy`, and all to which a cluster can go back.
 var (
-	releasesWithDeploys = []release{{"b21134f0", 8}, {"fdcbf547", 9}, {"ed567a7f", 10}, lastRelease}
+	releasesWithDeploys = []release{{"b21134f0", 8}, {"fdcbf547", 9}, {"ed567a7f", 10}, {"e190fe84", 11}, lastRelease}
 	releasesToGoBackTo  = append([]release{{heldRelease, heldRules}, {"b27c8bef", 7}}, releasesWithDeploys...)
 )
 

@@ -47,7 +47,7 @@ func runsListenersOnce(folder string) bool {
 func archives(t *testing.T) []string {
 	t.Helper()
 	all, err := filepath.Glob("testdata/*/released.tar.zst")
-	if err != nil || len(all) < 7 {
+	if err != nil || len(all) < 8 {
 		t.Fatalf("the releases are %q: %v", all, err)
 	}
 	return all

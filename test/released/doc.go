@@ -18,6 +18,8 @@
 // From e190fe84 on, the folder home has a worker that is away from its home node, and the folder caches has guilds with
 // stickers, scheduled events, stages and sounds. The folder go-project is like project, for a bot in Go.
 //
+// From 08d444c7 on, the folder home also has worker_failover_after, the first entry of fsm.Config.Settings.
+//
 // A new release is added as root, in a checkout of its commit, before Version is raised. The lists are replaced only
 // by ones that contain them:
 //

@@ -10,8 +10,8 @@ import (
 
 // TestReleasedHomeOpens: the directory has all that write-home has stored.
 func TestReleasedHomeOpens(t *testing.T) {
-	eachDirectory(t, "home", func(t *testing.T, n joe, _ string) {
-		holdsHomeSettings(t, n)
+	eachDirectory(t, "home", func(t *testing.T, n joe, folder string) {
+		holdsHomeSettings(t, n, folder)
 		n.View(func(s *fsm.State) {
 			b := s.Bot("default")
 			if port := b.Home.Port; port.Number != 17402 || port.Node != "joe" {
@@ -26,10 +26,10 @@ func TestReleasedHomeOpens(t *testing.T) {
 
 // TestReleasedHomeIsRestored: the backup has the home and the other settings.
 func TestReleasedHomeIsRestored(t *testing.T) {
-	eachBackup(t, "home", func(t *testing.T, n joe, _ string) { holdsHomeSettings(t, n) })
+	eachBackup(t, "home", holdsHomeSettings)
 }
 
-func holdsHomeSettings(t *testing.T, n joe) {
+func holdsHomeSettings(t *testing.T, n joe, folder string) {
 	t.Helper()
 	n.View(func(s *fsm.State) {
 		b := s.Bot("default")
@@ -41,6 +41,10 @@ func holdsHomeSettings(t *testing.T, n joe) {
 		want := map[string]string{"worker_replay": "all", "worker_restart_blocked": "true"}
 		if !reflect.DeepEqual(c.WorkerSettings, want) {
 			t.Errorf("the worker's settings are %v, want %v", c.WorkerSettings, want)
+		}
+		hasTheWait := releaseOf(folder) != "e190fe84"
+		if got := c.Settings["worker_failover_after"]; hasTheWait && got != "5s" {
+			t.Errorf("worker_failover_after is %q, want 5s", got)
 		}
 		if got := b.Files.LeftOut.Wanted; !slices.Equal(got, []string{"data/cache"}) {
 			t.Errorf("%q are left out, want data/cache", got)

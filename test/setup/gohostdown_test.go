@@ -83,10 +83,11 @@ func TestGoBotIsChangedWhileAHostIsDown(t *testing.T) {
 	}
 }
 
-// The last release knows no mark for an outdated node, so the node is drained.
-func TestGoBotOfTheLastReleaseIsChangedWhileAHostIsDown(t *testing.T) {
+// Up to rules 11 there is no mark for an outdated node, so the node is drained.
+func TestGoBotOfAnOlderReleaseIsChangedWhileAHostIsDown(t *testing.T) {
+	const releaseWithRules11 = "e190fe84"
 	longForm(t)
-	s := newGoSiteWith(t, 3, newToken(), testproc.OlderSource(t, "../..", testproc.LastRelease))
+	s := newGoSiteWith(t, 3, newToken(), testproc.OlderSource(t, "../..", releaseWithRules11))
 	s.setUpPreferringC()
 	s.Servers[2].PowerOff()
 	s.writeVersion("second")

@@ -65,9 +65,7 @@ func TestKillUnderRunRepeatsNoEvent(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			inEachLibrary(t, func(t *testing.T, command []string) {
-				guilds := discordOptions(1)
-				guilds.Bare = binaries.node == released // up to 0.4, discord.py crashes in a guild with a sticker
-				s := newSiteWith(t, guilds)
+				s := newSite(t, 1)
 				s.Program.Path = binaries.node
 				c := newCluster(s, setup{oneNode: true})
 				c.OK("joe", "client-key", "create", "bot", "--rights", "events,rest,catchup", "--out", "key")

@@ -9,7 +9,7 @@ import (
 )
 
 // LastRelease is the commit of the newest released version.
-const LastRelease = "e190fe84"
+const LastRelease = "08d444c7"
 
 // building keeps two tests from building one commit.
 var building sync.Mutex
