@@ -33,7 +33,8 @@ def message(id, content, author=ANNA):
 def interaction(type, data):
     return {
         "id": "30", "application_id": APPLICATION, "type": type, "token": "token", "version": 1, "data": data,
-        "guild_id": GUILD, "channel_id": CHANNEL, "channel": {"id": CHANNEL, "type": 0}, "locale": "en-US",
+        "guild_id": GUILD, "channel_id": CHANNEL, "locale": "en-US",
+        "channel": {"id": CHANNEL, "type": 0, "name": "general", "position": 0, "permission_overwrites": []},
         "member": member(permissions="0"), "message": message(31, "press", BOT), "attachment_size_limit": 1,
         "app_permissions": "0", "entitlements": [], "authorizing_integration_owners": {}, "context": 0,
     }
