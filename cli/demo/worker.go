@@ -23,6 +23,9 @@ const (
 	workerLimit   = 3 * time.Minute         // timeout of the whole demo, without npm
 )
 
+// replayAll has the bot answer the pings of its absences too, so that the ledger can account for each one.
+const replayAll = "--worker-replay=all"
+
 // workerShow is the demo of a discord.js bot that the nodes run.
 type workerShow struct {
 	*show
@@ -54,8 +57,8 @@ func runWorker(ctx context.Context, o Options) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, workerLimit, errSlow)
 	defer cancel()
 	return withCluster(ctx, o, screen, func(s *show) error {
-		s.c.bot = []string{"--", "node", filepath.Join(dir, "bot.js")}
-		s.c.botShown = "-- node bot.js"
+		s.c.bot = []string{replayAll, "--", "node", filepath.Join(dir, "bot.js")}
+		s.c.botShown = replayAll + " -- node bot.js"
 		s.c.env = append(s.c.env, "NODE_PATH="+modules)
 		w := &workerShow{show: s}
 		err := playAll(ctx, s.begin, s.join, w.settle, s.open, w.ping,
@@ -216,7 +219,7 @@ func (w *workerShow) verdict(ctx context.Context) error {
 	lines = append(lines, ledgerRow(p, "interrupted", thousands(w.res.interrupted),
 		"running at a kill, and not run again; `botnode errors` lists them", false))
 	lines = append(lines, ledgerRow(p, "longest silence", millis(w.res.sum.LongestSilenceMS),
-		"pings wait in a queue until the new process has loaded", false))
+		"pings wait with worker_replay=all; by default, only slash commands do", false))
 	for _, x := range w.incidents {
 		lines = append(lines, ledgerRow(p, "", short(silence(answers, w.res.load, x.window, nil)), x.name, false))
 	}
