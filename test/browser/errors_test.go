@@ -77,6 +77,7 @@ func (c cluster) runWorker(runtime, file string) {
 	c.Launch(c.New("joe", "--bootstrap", "--", runtime, path))
 	c.WaitServing("joe")
 	c.OK("joe", "wait", "--for", "ready")
+	c.OK("joe", "wait", "--for", "worker")
 }
 
 // failThreeWays has the bot fail, and wants a group of each kind, with a title.

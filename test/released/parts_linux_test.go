@@ -7,10 +7,12 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/testcluster"
 	"github.com/botnode/botnode/internal/testkit/testproc"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // TestReleasedPartsRun: a process of today's program gets a release's directory, and an empty working directory. It
@@ -83,6 +85,11 @@ func (c machine) startOnDirectoryOf(t *testing.T, folder string) {
 func (c machine) shardsAnswer(content string, answers map[int]string) {
 	c.T.Helper()
 	c.WaitServed()
+	wait.For(c.T, "all shards have a process", func() error {
+		w, err := c.Client("joe").Worker().Status(c.T.Context())
+		isAway := func(part api.WorkerPart) bool { return part.State != api.WorkerActive }
+		return cmp.Or(err, wait.That(len(w.Parts) == 2 && !slices.ContainsFunc(w.Parts, isAway), "%+v", w))
+	})
 	guilds := c.Sim.GuildIDs()
 	for shard, want := range answers {
 		i := slices.IndexFunc(guilds, func(g sim.ID) bool { return discord.ShardOf(discord.Snowflake(g), 4) == shard })

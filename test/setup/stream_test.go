@@ -24,7 +24,9 @@ type stream struct {
 }
 
 // startStream sends three commands a second. They take turns in the channels, to stay below Discord's limit for each.
+// They are messages, so the bot needs the full replay to answer those of a restart.
 func (s *site) startStream() *stream {
+	s.run(0, "botnode config set worker_replay=all")
 	ctx, cancel := context.WithCancel(s.t.Context())
 	var wg sync.WaitGroup
 	st := &stream{site: s, stop: func() {
