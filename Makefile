@@ -111,7 +111,7 @@ test-clients:
 
 # The worker tests whose short forms take too long for each push. .ci/release runs their long forms.
 SLOW = DeployEndsOnOneReleaseWhenNodesAreKilled DeployThatFailsLosesOnlyWhatItInterrupts \
-	NoWorseWithADatabase RunLeavesASilentNode SlowStartFailsNoInteraction SpreadBot
+	NoWorseWithADatabase RunLeavesASilentNode SlowStartFailsNoCommand SpreadBot
 
 # The pattern for -run or -skip that matches exactly the tests in a list.
 pattern = "^Test($$(echo $(1) | tr ' ' '|'))$$"

@@ -88,6 +88,15 @@ func (b *bank) deployIdleBot() (bringBack func()) {
 	}
 }
 
+// backlogOfMessages has all machines down, so that no command can be deferred. Only the full replay answers the users.
+func (b *bank) backlogOfMessages() {
+	if b.node != nil {
+		b.OK("joe", "config", "set", "worker_replay=all")
+		defer b.OK("joe", "config", "set", "worker_replay=current")
+	}
+	b.backlog((*bank).typed, b.killMachines)
+}
+
 // killMachines ends all nodes. When they are back, Discord replays in one burst what they have missed.
 func (b *bank) killMachines() (bringBack func()) {
 	if b.node == nil {

@@ -34,7 +34,7 @@ func TestKillLeavesTheEventsThatHaveNotBegun(t *testing.T) {
 			if testing.Short() && name != "discordjs" {
 				t.Skip("long form: the short one has only discord.js")
 			}
-			c := newCluster(newSite(t, 1), setup{command: command(t), oneNode: true, replaysAll: true})
+			c := newCluster(newSite(t, 1), setup{command: command(t), flags: replayingAll(), oneNode: true})
 			pid := c.awaitEventsInTime()
 			if !hasBegunFile(pid) {
 				t.Error("the process has no file for the events that begin, or that file still has a name")
@@ -69,7 +69,7 @@ func TestKillUnderRunRepeatsNoEvent(t *testing.T) {
 				s.Program.Path = binaries.node
 				c := newCluster(s, setup{oneNode: true})
 				c.OK("joe", "client-key", "create", "bot", "--rights", "events,rest,catchup", "--out", "key")
-				run := []string{"run", "--proxy", c.Nodes["joe"].Proxy, "--client-key-file", "key", "--"}
+				run := []string{"run", "--proxy", c.Nodes["joe"].Proxy, "--client-key-file", "key", replayAll, "--"}
 				s.spawn("run", c.Nodes["joe"].Machine, testproc.Options{
 					Path: binaries.run, Args: append(run, command...), Env: []string{"CALLS=" + c.calls.path},
 				})

@@ -37,7 +37,7 @@ func TestBacklogOfAChannelNearItsRateLimit(t *testing.T) {
 	for _, lib := range []library{discordJS, discordPy} {
 		for _, paced := range []bool{true, false} {
 			runs = append(runs, subtest{fmt.Sprintf("%s/pace=%t", lib.name, paced), func(t *testing.T) {
-				k := kind{name: "busy-channel", flags: []string{fmt.Sprint("--worker-pace=", paced)}}
+				k := kind{name: "busy-channel", flags: replayingAll(fmt.Sprint("--worker-pace=", paced))}
 				catchUpInABusyChannel(newBotRun(t, k, withProgram(lib.command(t), "starts"), byKill, true), paced)
 			}})
 		}

@@ -134,5 +134,5 @@ func TestCanary(t *testing.T) {
 		t.Logf("FIGURE %s: %d deploys have ended as they should, after %v, at most %v",
 			c.name, len(took), goal.Median(took), slices.Max(took))
 	}
-	messages.finish()
+	b.finishAfterAbsences(messages)
 }

@@ -40,9 +40,6 @@ func chatDuringTheLoad(x *botRun) int {
 	missed := missing()
 	endLoad()
 	x.awaitRestart()
-	if x.node != nil {
-		x.node.awaitLogLine("botnode: events waited ", "new chat")
-	}
 	return missed
 }
 
@@ -104,42 +101,6 @@ func (x *botRun) countLateFirstAnswer() int {
 		return 1
 	}
 	return 0
-}
-
-// takeBackBehindABacklog has a member add and remove a star, and enter and leave voice, behind three slow commands. It
-// counts the halves of those pairs that the listeners have got without the other.
-func takeBackBehindABacklog(x *botRun) int {
-	guild, _ := x.Sim.ChannelGuild(x.channels[0])
-	user := x.user(1, x.channels[0])
-	post := x.sayAs(user, "!voice")
-	x.await("channel", 1)
-	bringBack := x.takeAway()
-	each(2500*time.Millisecond, func(i int) bool {
-		x.write("!work")
-		return i < 2
-	})
-	bringBack()
-	x.await("ready", 2)
-	voice := x.recordedIDs("channel")[0]
-	each(time.Second, func(i int) bool { // a second after the login, when the bot has loaded
-		if i == 0 {
-			return true
-		}
-		isTakenBack := i == 2
-		_, err := x.Sim.React(sim.Reaction{
-			Channel: x.channels[0], Message: post, User: user, Emoji: "⭐", Remove: isTakenBack,
-		})
-		x.Must(err)
-		x.Must(x.Sim.MoveVoice(guild, user, voice))
-		voice = 0
-		return !isTakenBack
-	})
-	x.awaitRestart()
-	unpaired := func(first, second string) int {
-		difference := len(x.records(first)) - len(x.records(second))
-		return max(difference, -difference)
-	}
-	return unpaired("plus", "minus") + unpaired("enters", "leaves")
 }
 
 // killAfterAClick counts the signs that a finished click was taken for interrupted.

@@ -24,10 +24,8 @@ type setup struct {
 	dir     string   // the working directory, if it isn't the site's
 	env     []string
 	standby bool
-	// replaysAll is for a bot that is compared with one that has never stopped.
-	replaysAll bool
-	oneNode    bool
-	oneHost    bool // all nodes share the first host, and talk over loopback
+	oneNode bool
+	oneHost bool // all nodes share the first host, and talk over loopback
 	// homes gives each node a working directory of its own, which begins with the files of testdata that copied names.
 	homes  bool
 	copied []string
@@ -40,8 +38,8 @@ var nodeFlags = flag.String("bot.flags", "", "flags of `botnode start` for all n
 // workerOverlap is the flag with which a new process starts beside the old one.
 const workerOverlap = "--worker-overlap"
 
-// replayAll is a variable, since the benchmark also runs the last release, which would refuse the flag.
-const replayAll = "BOTNODE_WORKER_REPLAY=all"
+// replayAll is the flag for a test that counts messages across a restart, or whose subject is a backlog of them.
+const replayAll = "--worker-replay=all"
 
 var nodes = []string{"joe", "mike", "robert"}
 
@@ -74,6 +72,8 @@ func newCluster(s *site, o setup) *cluster {
 	return c
 }
 
+func (c *cluster) replaysAll() bool { return slices.Contains(c.setup.flags, replayAll) }
+
 func (c *cluster) bootstrap() {
 	c.T.Helper()
 	c.add("joe", "--bootstrap")
@@ -101,9 +101,6 @@ func (c *cluster) add(id string, joining ...string) {
 	n := c.node(id)
 	n.Args = slices.Concat(joining, []string{"--cluster-tls"}, c.setup.flags, strings.Fields(*nodeFlags))
 	n.Env = append([]string{"DISCORD_TOKEN=" + c.Sim.Token(), "CALLS=" + c.calls.path}, c.setup.env...)
-	if c.setup.replaysAll {
-		n.Env = append(n.Env, replayAll)
-	}
 	if c.setup.standby {
 		n.Args = append(n.Args, "--standby")
 	}

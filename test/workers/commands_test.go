@@ -93,6 +93,7 @@ func testCommands(t *testing.T, o setup) map[string][]time.Duration {
 	l.stop()
 
 	questions, records := l.read()[:asked], c.Sim.Ledger().Interactions()
+	c.fillPlaceholders(questions)
 	var deferrals []time.Time
 	for _, r := range records {
 		if r.Acked {

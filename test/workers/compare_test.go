@@ -35,7 +35,7 @@ func TestNoWorseThanAPlainSupervisor(t *testing.T) {
 	useRateLimits(t)
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		t.Parallel()
-		for _, k := range slices.Concat(botKinds, drainKinds) {
+		for _, k := range slices.Concat(botKinds, drainKinds, absenceHarms()) {
 			line := strings.Join(withProgram(command, cmp.Or(k.program, "kinds")), " ")
 			for i, how := range k.stops {
 				if !testing.Short() || i == 0 && !k.long {
@@ -72,8 +72,16 @@ func compareHarm(t *testing.T, k kind, line, how string) {
 	if strings.HasPrefix(k.name, "setup") {
 		command = []string{"sh", "-c", line + " setup && exec " + line}
 	}
-	plain := k.harm(newBotRun(t, k, command, how, false))
-	botnode := k.harm(newBotRun(t, k, command, how, true))
+	var plain, botnode int
+	if k.mostlyWaits {
+		together(t,
+			subtest{"plain", func(t *testing.T) { plain = k.harm(newBotRun(t, k, command, how, false)) }},
+			subtest{"botnode", func(t *testing.T) { botnode = k.harm(newBotRun(t, k, command, how, true)) }},
+		)
+	} else {
+		plain = k.harm(newBotRun(t, k, command, how, false))
+		botnode = k.harm(newBotRun(t, k, command, how, true))
+	}
 	wantNoWorse(t, k.counts, plain, botnode)
 }
 
@@ -101,7 +109,7 @@ func newBotRun(t *testing.T, k kind, command []string, how string, botnode bool)
 	s := newSite(t, 4) // a channel takes only one message a second
 	x := &botRun{site: s, how: how}
 	s.File("settings.json", "[]")
-	s.Env = append(s.Env, "KIND="+k.name)
+	s.Env = slices.Concat(s.Env, k.env, []string{"KIND=" + k.name})
 	if botnode {
 		limit := []string{"--worker-drain-timeout", "3s"} // held commands never end
 		flags := slices.Concat(limit, k.flags)
@@ -111,7 +119,10 @@ func newBotRun(t *testing.T, k kind, command []string, how string, botnode bool)
 		if k.reruns {
 			flags = append(flags, withReruns)
 		}
-		o := setup{command: command, flags: flags, oneNode: how != byNodeLoss}
+		if k.noAddon {
+			command = withoutAddon(command)
+		}
+		o := setup{command: command, flags: flags, standby: k.standby, oneNode: how != byNodeLoss && !k.standby}
 		if k.onTrial {
 			x.deployTwice(o)
 		} else {
@@ -123,8 +134,9 @@ func newBotRun(t *testing.T, k kind, command []string, how string, botnode bool)
 	x.await("ready", 1)
 	ready := x.records("ready")
 	x.pid = ready[len(ready)-1].pid
-	if botnode && how == byNodeLoss {
+	if botnode && !x.node.setup.oneNode {
 		wait.For(t, "the cluster is well", x.node.well)
+		x.node.awaitStandby()
 	}
 	x.ping("first")
 	return x

@@ -94,9 +94,10 @@ func TestReleaseThatCompilesForLongIsRolledBack(t *testing.T) {
 
 		p.write("uncompiled", "")
 		p.fails("uncompiled", exitStart, "worker_start_timeout")
-		x.ping("second")
 		p.awaitWorker("the first release serves", func(w api.Worker) bool {
 			return w.RolledBack != nil && w.Release.Number == 1
 		})
+		x.await("ready", 2)
+		x.ping("second")
 	})
 }

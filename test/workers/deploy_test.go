@@ -30,7 +30,7 @@ func TestDeployThatFailsLosesOnlyWhatItInterrupts(t *testing.T) {
 }
 
 func testDeployThatFails(t *testing.T, flags []string) {
-	p := newProject(t, flags...)
+	p := newProject(t, replayingAll(flags...)...)
 	p.deploy("good")
 	p.serving()
 	l := p.numbered(10, "echo")
@@ -63,7 +63,7 @@ func TestReleaseThatNeverLogsInLosesNoCommand(t *testing.T) {
 	p := newProject(t, flags...)
 	p.deploy("good")
 	p.serving()
-	l := p.numbered(2, "echo")
+	l := p.commands(2, "do", textOption("text", "!echo version")...)
 	l.served(0)
 
 	const version = "start-for-ever" // nobody opens its gate
@@ -100,7 +100,7 @@ func TestDeployOfOneFileIsQuick(t *testing.T) {
 		starts = append(starts, start)
 		p.settled()
 	}
-	l.finish()
+	p.finishAfterAbsences(l)
 	goal.AddsAtMost(t, "a deploy; control: the bot's own start", 2*time.Second, deploys, starts)
 }
 

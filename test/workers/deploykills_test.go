@@ -75,7 +75,7 @@ func TestDeployEndsOnOneReleaseWhenNodesAreKilled(t *testing.T) {
 }
 
 func testDeployWithKills(t *testing.T, flags []string) {
-	p, serving := newProject(t, append(flags, "--files", "data")...), "first"
+	p, serving := newProject(t, append(flags, replayAll, "--files", "data")...), "first"
 	p.deploy(serving)
 	p.serving()
 	// An answer with the version would be sent again if the next release repeats its event. At ten messages a second the

@@ -26,11 +26,12 @@ for line in sys.stdin:
 `
 
 // projectWithDatabase returns when version "one" serves, and its replicated database has a table with the row 1.
-func projectWithDatabase(t *testing.T) *project {
+func projectWithDatabase(t *testing.T, flags ...string) *project {
 	t.Helper()
 	discordPy.command(t)
 	// With the bot's intents from the start, no test waits for new sessions.
-	p := newProject(t, "--files", "data", "--intents", "guilds,guild_members,guild_messages,message_content")
+	const intents = "--intents=guilds,guild_members,guild_messages,message_content"
+	p := newProject(t, append(flags, "--files", "data", intents)...)
 	p.write("sql.py", sqlScript)
 	for _, name := range []string{"register.js", "sync.py"} {
 		p.write(name, p.contents(p.path(name)))
@@ -272,7 +273,7 @@ func migration(row int) string {
 
 func TestMigration(t *testing.T) {
 	t.Parallel()
-	p := projectWithDatabase(t)
+	p := projectWithDatabase(t, replayAll)
 	l := p.numbered(10, "ping")
 	migrationRunsOnce(p)
 	migrationFails(p)

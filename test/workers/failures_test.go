@@ -53,7 +53,7 @@ func TestBrokenVersionLeavesTheOldOneRunningWithOverlap(t *testing.T) {
 // sendDeadlyMessage sends one among other messages. It returns those, and how many processes it has killed.
 func sendDeadlyMessage(t *testing.T, flags ...string) (c *cluster, others *load, killed int) {
 	t.Helper()
-	c = newCluster(newSite(t, 4), setup{command: discordJS.command(t), flags: flags, oneHost: true})
+	c = newCluster(newSite(t, 4), setup{command: discordJS.command(t), flags: replayingAll(flags...), oneHost: true})
 	c.serving()
 	others = c.messages()
 	others.served(0)
@@ -95,10 +95,11 @@ func TestShardThatExitsOnPurposeIsNoCrash(t *testing.T) {
 	s := newSite(t, 1)
 	c := newCluster(s, setup{command: []string{discordJS.command(t)[0], "manager.js"}, oneNode: true})
 	x := &botRun{site: s, calls: c.calls}
-	x.await("ready", 1)
+	x.await("ready", 2)
 	x.write("!echo before")
 	x.awaitMessage("echo before")
 	x.write("!exit")
+	x.await("ready", 3)
 	x.write("!echo after")
 	x.awaitMessage("echo after")
 	exits := slices.DeleteFunc(x.records("message"), func(c call) bool { return !strings.Contains(c.text, "!exit") })
@@ -177,8 +178,8 @@ func testRunLeavesASilentNode(t *testing.T, flags []string) {
 	run := []string{"run", "--proxy", proxies, "--client-key-file", "key"}
 	c.supervisorFlags = flags
 	c.supervisor = s.spawn("run", c.Nodes["joe"].Machine, testproc.Options{
-		Args: slices.Concat(run, flags, []string{"--"}, command),
-		Env:  []string{"CALLS=" + c.calls.path, replayAll},
+		Args: slices.Concat(run, flags, []string{replayAll, "--"}, command),
+		Env:  []string{"CALLS=" + c.calls.path},
 	})
 	_, undisturbed := s.direct("undisturbed", command, "QUIET=1")
 	c.serving()

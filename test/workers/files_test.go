@@ -66,7 +66,7 @@ func filesFollow(t *testing.T, lib library, stores, flags []string) {
 	s := newSite(t, 4)
 	c := newCluster(s, setup{
 		command: append([]string{"sh", "-c", copyThenRun, "sh"}, command...),
-		flags:   append(flags, "--files", "data"), homes: true, copied: command[1:],
+		flags:   append(flags, replayAll, "--files", "data"), homes: true, copied: command[1:],
 		env: []string{"SITE=" + s.Dir, "STORES=" + strings.Join(stores, " "), nodePathWithSQLite()},
 	})
 	c.serving()

@@ -55,7 +55,7 @@ func filesOverhead(t *testing.T, mib int, journal string) {
 	for range 3 {
 		outages = append(outages, replicated.interrupt(l, wipeNode))
 	}
-	replicated.finishAfterCrashes(l)
+	replicated.finishAfterAbsences(l)
 	l.logSilences(outages)
 }
 

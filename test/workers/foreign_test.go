@@ -48,9 +48,11 @@ func TestForeignBot(t *testing.T) {
 		t.Skip("it needs a bot of your own: -bot COMMAND")
 	}
 	s := newSite(t, 100)
-	c := newCluster(s, setup{
-		command: strings.Fields(*foreignCommand), dir: *foreignDir, env: strings.Fields(*foreignEnv),
-	})
+	o := setup{command: strings.Fields(*foreignCommand), dir: *foreignDir, env: strings.Fields(*foreignEnv)}
+	if !strings.HasPrefix(*foreignTrigger, "/") {
+		o.flags = replayingAll()
+	}
+	c := newCluster(s, o)
 	wait.For(c.T, "the cluster is well", c.well)
 	l := s.triggers(*foreignRate, *foreignTrigger)
 	l.served(0)

@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
@@ -45,7 +44,6 @@ func newForeignSharded(t *testing.T, isSpread bool) *foreignSharded {
 	}
 	o := discordOptions(1)
 	o.Guilds = 48
-	o.IsStub = deferral.IsStub // a stub is deleted again, so it is no answer
 	p := &project{dir: t.TempDir(), cluster: newCluster(newSiteWith(t, o), setup{
 		command: strings.Fields(*foreignCommand), homes: true, env: strings.Fields(*foreignEnv),
 		flags: []string{acceptDeploys, fmt.Sprint("--worker-canary=", cmp.Or(*canaryFlag, shortCanary))},

@@ -57,13 +57,14 @@ func (f fork) python(t *testing.T) string {
 	return ""
 }
 
-// TestForks: in each fork of discord.py, commands, clicks and messages get one answer each, also those that come during
-// a deploy or after a kill -9. Then the bot stops cleanly, and has drawn no warning.
+// TestForks: in each fork of discord.py, commands, clicks and messages get one answer each. So do the commands that
+// come during a deploy or after a kill -9, and with the full replay the others too. Then the bot stops cleanly, and has
+// drawn no warning.
 func TestForks(t *testing.T) {
 	t.Parallel()
 	for _, f := range forks {
 		t.Run(f.name, func(t *testing.T) {
-			underEachPolicy(t, func(t *testing.T, flags []string) {
+			underEachPolicyAndReplay(t, func(t *testing.T, flags []string) {
 				b := startForkBot(t, f, flags)
 				b.askEverything()
 				b.awaitAnswers()
@@ -118,20 +119,30 @@ func (b *forkBot) use(in sim.Interact, how string) {
 // askEverything uses each command, a prefix command, and each button of an earlier answer if there is one.
 func (b *forkBot) askEverything() {
 	b.T.Helper()
+	b.useCommands()
+	b.clickAndWrite()
+}
+
+func (b *forkBot) useCommands() {
+	b.T.Helper()
 	channel := b.channels[len(b.messages)]
 	for _, how := range slowCommands {
 		b.use(sim.Interact{Channel: channel, Name: how}, how)
 	}
+	for _, how := range []string{"private", "public"} {
+		b.use(sim.Interact{Channel: channel, Name: "either", Options: textOption("how", how)}, how)
+	}
+}
+
+func (b *forkBot) clickAndWrite() {
+	b.T.Helper()
 	if len(b.users.targets) > 0 {
 		target := b.users.targets[len(b.users.targets)-1]
 		for _, how := range slowButtons {
 			b.use(clickOn(target.Channel, target.Message, how), how)
 		}
 	}
-	// The node can't guess from earlier answers who is to see this command's.
-	for _, how := range []string{"private", "public"} {
-		b.use(sim.Interact{Channel: channel, Name: "either", Options: textOption("how", how)}, how)
-	}
+	channel := b.channels[len(b.messages)]
 	text := fmt.Sprint("echo ", len(b.messages))
 	b.messages = append(b.messages, text)
 	_, err := b.say(sim.Say{Channel: channel, Content: "!" + text})
@@ -230,17 +241,25 @@ func (b *forkBot) kill() {
 	}
 }
 
-// askWhileDown asks everything of a process that is held, and releases it when the node has deferred all of that.
+// askWhileDown asks a process that is held for all that waits, and releases it when the node has deferred that. The
+// rest is asked afterwards.
 func (b *forkBot) askWhileDown(old worker) {
 	b.T.Helper()
 	wait.For(b.T, "a new process has taken the place of the old one", func() error {
 		starts := b.calls.ofKind("started")
 		return errors.Join(ended(old.pid), wait.That(starts[len(starts)-1].pid != old.pid, "none has started"))
 	})
-	b.askEverything()
+	b.useCommands()
+	if b.replaysAll() {
+		b.clickAndWrite()
+	}
 	b.awaitDeferrals()
 	b.Must(os.Remove(b.path("hold")))
 	b.awaitAnswers()
+	if !b.replaysAll() {
+		b.clickAndWrite()
+		b.awaitAnswers()
+	}
 	b.clickOwnView()
 }
 

@@ -20,7 +20,7 @@ type story struct {
 var stories = []story{
 	{name: killWorker.name, play: func(b *bank) { b.backlog((*bank).slash, b.killProcess) }},
 	{name: deploy.name, play: func(b *bank) { b.backlog((*bank).slash, b.deployIdleBot) }},
-	{name: killAll.name, play: func(b *bank) { b.backlog((*bank).typed, b.killMachines) }},
+	{name: killAll.name, play: (*bank).backlogOfMessages},
 	{name: "catch-up", play: (*bank).catchUp, long: true},
 	{name: "busy-deploy", play: (*bank).busyDeploy},
 }

@@ -31,6 +31,11 @@ type kind struct {
 	onTrial bool
 	// program is the bot that runs in place of "kinds", or of "starts" in underBoth.
 	program string
+	env     []string
+	// standby gives the bot three nodes and a standby, and noAddon keeps the add-on out of its process.
+	standby, noAddon bool
+	// mostlyWaits has the bot run under both supervisors at the same time.
+	mostlyWaits bool
 }
 
 var (
@@ -88,9 +93,8 @@ var botKinds = []kind{
 	catchUpKind("slow-ready", onlyKill, chatDuringTheLoad, "messages that the bot has left alone"),
 	catchUpKind("slow-ready-without-replay", onlyKill, chatDuringTheLoad, "messages left alone", noReplay...),
 	catchUpKind("slow-chat", onlyDeploy, askAllTheTime, "questions that were dropped or late"),
-	catchUpKind("transactions", onlyKill, payDuringARestart, "late commands"),
-	catchUpKind("stars", onlyKill, takeBackBehindABacklog, "halves of a pair"),
-	catchUpKind("job-queue", onlyKill, restartAndAsk, "late commands"),
+	catchUpKind("transactions", onlyKill, payDuringARestart, "late commands", replayAll),
+	catchUpKind("job-queue", onlyKill, restartAndAsk, "late commands", replayAll),
 	catchUpKind("limit-timer", onlyKill, killAfterAClick, "false reports of an interruption"),
 	catchUpKind("expired", onlyKill, expireInAnOutage, "interactions that aren't listed once", noDeferrals...),
 
@@ -274,11 +278,11 @@ func runSetup(x *botRun) int {
 	release := x.hold("start")
 	x.beginRestart()
 	x.await("setup", 2)
-	x.write("!ping meanwhile")
+	x.useAs(0, x.channels[0], sim.Interact{Name: "pay"})
 	release()
 	x.awaitRestart()
 	if x.node != nil {
-		x.awaitMessage("pong meanwhile")
+		x.awaitMessage("paid")
 	}
 	return len(x.records("setup"))
 }

@@ -4,8 +4,6 @@ package workers
 
 import (
 	"encoding/json"
-	"errors"
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,8 +22,10 @@ func TestWorkerSeesItsOwnChanges(t *testing.T) {
 		x.swapRoles()
 		x.changeDuringARestart()
 	}
-	underBoth(t, kind{name: "one-node", program: "moderator"}, byKill, play)
-	underBoth(t, kind{name: "three-nodes", program: "moderator", long: true}, byNodeLoss, play)
+	all := replayingAll()
+	underBoth(t, kind{name: "one-node", program: "moderator", flags: all}, byKill, play)
+	underBoth(t, kind{name: "three-nodes", program: "moderator", flags: all, long: true}, byNodeLoss, play)
+	underBoth(t, kind{name: "no-backlog", program: "moderator", long: true}, byNodeLoss, play)
 }
 
 // moveShardsAway has another node than the worker's read all shards, if there are several nodes.
@@ -78,7 +78,8 @@ func (x *botRun) changeDuringARestart() {
 	roles := []sim.ID{x.made(x.Sim.CreateRole(guild, "c")), x.made(x.Sim.CreateRole(guild, "d"))}
 	x.File("ticket-at-start.log", "")
 	bringBack := x.takeAway()
-	if x.node == nil { // the commands would be lost, so their users wait
+	hasBacklog := x.node != nil && x.node.replaysAll()
+	if !hasBacklog { // the commands would be lost, so their users wait
 		bringBack()
 		x.await("opened", 1)
 	}
@@ -87,7 +88,7 @@ func (x *botRun) changeDuringARestart() {
 		x.sayAs(user, commands[i])
 		return i+1 < len(commands)
 	})
-	if x.node != nil {
+	if hasBacklog {
 		bringBack()
 	}
 	x.await("opened", 2)
@@ -103,86 +104,6 @@ func (x *botRun) changeDuringARestart() {
 	if !slices.Equal(gained, []string{"c", "d"}) {
 		x.T.Errorf("the listener has seen the member gain the roles %v", gained)
 	}
-}
-
-func TestWorkerDoesNotActOnWhatIsOver(t *testing.T) {
-	t.Parallel()
-	underBoth(t, kind{name: "given-up", program: "moderator"}, byKill, giveUpDuringARestart)
-	underBoth(t, kind{name: "spam-filter", program: "moderator", long: true}, byKill, chatDuringAnOutage)
-}
-
-// giveUpDuringARestart has one member delete a command, and leave the channel that makes rooms. Another one stays.
-func giveUpDuringARestart(x *botRun) {
-	guild, _ := x.Sim.ChannelGuild(x.channels[0])
-	x.write("!rooms")
-	x.await("lounge", 1)
-	create := x.recordedIDs("create")[0]
-	impatient := x.made(x.Sim.Join(guild))
-	patient := x.made(x.Sim.Join(guild))
-
-	bringBack := x.takeAway()
-	question := x.sayAs(impatient, "!help")
-	x.sayAs(patient, "!help")
-	x.Must(x.Sim.MoveVoice(guild, impatient, create))
-	x.Must(x.Sim.MoveVoice(guild, patient, create))
-	asked := time.Now()
-	wait.Until(x.T, "the member has lost patience", func() bool { return time.Since(asked) > time.Second })
-	x.Must(x.Sim.DeleteMessage(x.channels[0], question))
-	x.Must(x.Sim.MoveVoice(guild, impatient, x.recordedIDs("lounge")[0]))
-	bringBack()
-	x.awaitRestart()
-
-	moved := x.recordedIDs("moved")
-	if x.node != nil { // a plain supervisor loses these
-		x.awaitMessage("help")
-		x.await("moved", 1)
-		x.wantSuperseded(2, question, "undone")
-		moved = slices.DeleteFunc(x.recordedIDs("moved"), func(user sim.ID) bool { return user == patient })
-	}
-	x.wantNone(len(moved), 1, "members were pulled out of their channel")
-	x.wantNone(len(x.records("error")), 1, "deleted commands have failed")
-}
-
-// chatDuringAnOutage has a member write every 4 s for 20 s. The bot's filter allows five messages in 5 s.
-func chatDuringAnOutage(x *botRun) {
-	guild, _ := x.Sim.ChannelGuild(x.channels[0])
-	innocent := x.made(x.Sim.Join(guild))
-	spammer := x.made(x.Sim.Join(guild))
-	bringBack := x.takeAway()
-	x.sayAs(innocent, "!help")
-	var messages []sim.ID
-	each(4*time.Second, func(i int) bool {
-		messages = append(messages, x.sayAs(innocent, fmt.Sprint("chat-", i)))
-		return i < 5
-	})
-	bringBack()
-	x.awaitRestart()
-	for range 6 {
-		x.sayAs(spammer, "spam")
-	}
-	wait.Until(x.T, "the spammer is timed out", func() bool { return x.member(guild, spammer).TimedOutUntil != "" })
-	if until := x.member(guild, innocent).TimedOutUntil; until != "" {
-		x.T.Errorf("the innocent member is timed out until %s", until)
-	}
-	if x.node != nil {
-		x.awaitMessage("help")
-		x.Must(x.calls.mentions("chat-5"))
-		seen := slices.DeleteFunc(x.recordedWords("chat"), func(text string) bool { return text == "spam" })
-		x.wantSuperseded(len(messages)-len(seen), messages[0], "newer chat")
-	}
-}
-
-// wantSuperseded checks the status's count, and what `botnode why` says of a message.
-func (x *botRun) wantSuperseded(count int, message sim.ID, reason string) {
-	x.T.Helper()
-	wait.For(x.T, "the owner is told", func() error {
-		return errors.Join(
-			x.node.says(fmt.Sprintf("superseded events (worker_replay):  %d\n", count), "worker", "status"),
-			x.node.says("because of the setting worker_replay", "logs"),
-			x.node.says(reason, "why", message.String()),
-			x.node.says("worker_replay=all", "why", message.String()),
-		)
-	})
 }
 
 func (x *botRun) made(id sim.ID, err error) sim.ID {

@@ -136,7 +136,7 @@ func TestListenersAreCalledAsIfTheBotNeverStopped(t *testing.T) {
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		underEachPolicy(t, func(t *testing.T, flags []string) {
 			s := newSite(t, 4)
-			c := newCluster(s, setup{command: command, flags: flags, standby: *standby, replaysAll: true})
+			c := newCluster(s, setup{command: command, flags: replayingAll(flags...), standby: *standby})
 			_, undisturbed := s.direct("undisturbed", command, "QUIET=1")
 			c.serving()
 			tr := s.begin(undisturbed)
@@ -157,7 +157,7 @@ func TestListenersAreCalledOnceWithOverlap(t *testing.T) {
 	inEachLibrary(t, func(t *testing.T, command []string) {
 		t.Parallel()
 		s := newSite(t, 4)
-		c := newCluster(s, setup{command: command, flags: []string{workerOverlap}, standby: *standby, replaysAll: true})
+		c := newCluster(s, setup{command: command, flags: replayingAll(workerOverlap), standby: *standby})
 		_, undisturbed := s.direct("undisturbed", command, "QUIET=1")
 		c.serving()
 		tr := s.begin(undisturbed)
@@ -171,7 +171,7 @@ func TestShardingManager(t *testing.T) { underEachPolicy(t, testShardingManager)
 func testShardingManager(t *testing.T, flags []string) {
 	command := discordJS.command(t)
 	s := newSite(t, 4)
-	c := newCluster(s, setup{command: []string{"node", "manager.js"}, flags: flags, oneHost: true, replaysAll: true})
+	c := newCluster(s, setup{command: []string{"node", "manager.js"}, flags: replayingAll(flags...), oneHost: true})
 	_, undisturbed := s.direct("undisturbed", command, "QUIET=1")
 	c.serving()
 	tr := s.begin(undisturbed)
@@ -195,7 +195,7 @@ func TestLongAbsence(t *testing.T) {
 	command := discordJS.command(t)
 	s := newSite(t, 4)
 	s.speed = 5
-	c := newCluster(s, setup{command: command, replaysAll: true})
+	c := newCluster(s, setup{command: command, flags: replayingAll()})
 	_, undisturbed := s.direct("undisturbed", command, "QUIET=1")
 	c.serving()
 	s.Must(os.Rename(s.path("bot.js"), s.path("away.js")))

@@ -103,7 +103,7 @@ func (s *site) numbered(perSecond int, verb string) *load {
 }
 
 // commands starts uses of a slash command.
-func (s *site) commands(perSecond int, name string) *load {
+func (s *site) commands(perSecond int, name string, options ...map[string]any) *load {
 	numbers := map[sim.ID]int{}
 	l := &load{site: s, answered: func(_ []question, p sim.Posted) int {
 		if i, known := numbers[p.Interaction]; known {
@@ -112,7 +112,8 @@ func (s *site) commands(perSecond int, name string) *load {
 		return -1
 	}}
 	return l.ask(perSecond, func(i int, channel sim.ID) (sim.ID, error) {
-		used, err := s.Sim.Interact(sim.Interact{Channel: channel, User: s.user(i, channel), Name: name})
+		use := sim.Interact{Channel: channel, User: s.user(i, channel), Name: name, Options: options}
+		used, err := s.Sim.Interact(use)
 		if err != nil {
 			return 0, err
 		}

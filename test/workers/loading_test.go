@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/goal"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
@@ -71,7 +72,7 @@ func TestNoWrongBalanceWhileTheBotLoads(t *testing.T) {
 func askDuringTheStart(waitedFor string) func(*botRun) {
 	return func(x *botRun) {
 		bringBack := x.takeAway()
-		x.write("!balance lee")
+		x.useAs(0, x.channels[0], sim.Interact{Name: "balance", Options: textOption("user", "lee")})
 		bringBack()
 		x.awaitRestart()
 		if x.node != nil { // a plain supervisor loses the question
@@ -107,11 +108,15 @@ func TestTimersDontDelayTheFirstAnswer(t *testing.T) {
 }
 
 func timeTheFirstAnswer(x *botRun) {
-	x.restart()
-	silence := x.Visible("pong second")[0].At.Sub(x.records("ready")[1].at)
+	x.beginRestart()
+	x.await("ready", 2)
+	x.useAs(0, x.channels[0], sim.Interact{Name: "balance", Options: textOption("user", "lee")})
+	x.awaitMessage("balance ")
+	x.awaitRestart()
+	silence := x.Visible("balance ")[0].At.Sub(x.records("ready")[1].at)
 	goal.AtMost(x.T, "from ready to the first answer", time.Second, []time.Duration{silence}, nil)
 	const waitForTimers = 2 * time.Second // of a start that takes them for loading
 	if silence >= waitForTimers {
-		x.T.Errorf("the bot was silent for %v, so its events have waited for a timer", silence)
+		x.T.Errorf("the bot was silent for %v, so its commands have waited for a timer", silence)
 	}
 }

@@ -215,25 +215,12 @@ func TestClickOnADeadMenuIsAnswered(t *testing.T) {
 		menu := b.openMenu()
 		b.use(clickOn(0, menu, "collected"), realAnswer)
 		b.awaitWants()
-		var dead []sim.ID
-		clickBoth := func() {
-			b.use(clickOn(0, menu, "persistent"), realAnswer) // first, so that a notice for it would come first too
-			dead = append(dead, b.use(clickOn(0, menu, "collected"), deferral.DeadMenu.DefaultText()))
-		}
-
-		b.replace(func() {
-			defer b.hold("start")()
-			b.restartNow()
-			b.await("started", 2)
-			clickBoth()
-			wait.Until(b.T, "the node has deferred the clicks", func() bool { return b.interaction(dead[0]).Acked })
-		})
-		clickBoth()
+		b.replace(b.restartNow)
+		b.use(clickOn(0, menu, "persistent"), realAnswer) // first, so that a notice for it would come first too
+		dead := b.use(clickOn(0, menu, "collected"), deferral.DeadMenu.DefaultText())
 		b.awaitWants()
-		for _, click := range dead {
-			if notice := b.toldTo(click)[0]; notice.Flags&deferral.FlagPrivate == 0 || notice.Edited {
-				b.T.Errorf("others can see the notice: %+v", notice)
-			}
+		if notice := b.toldTo(dead)[0]; notice.Flags&deferral.FlagPrivate == 0 || notice.Edited {
+			b.T.Errorf("others can see the notice: %+v", notice)
 		}
 	})
 }

@@ -91,7 +91,7 @@ func TestRestartAfterAKill(t *testing.T) {
 			c.Must(syscall.Kill(bot.PID(), syscall.SIGKILL))
 		}
 		goal.AddsAtMost(t, "the next answer; control: a start without botnode", 300*time.Millisecond, restarts, starts)
-		c.finishAfterCrashes(behind)
+		c.finishAfterAbsences(behind)
 	})
 }
 

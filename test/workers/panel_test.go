@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/internal/testkit/testproc"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
@@ -46,7 +47,13 @@ func deployAmidClicks(x *botRun) {
 	if x.node == nil {
 		return
 	}
-	wait.For(x.T, "each click has the bot's answer", func() error { return shown(clicks.read(), 1) })
+	back := x.records("ready")[2].at
+	hasExpired := func(q question) bool { // the next process came too late for it
+		return q.at.After(began) && back.Sub(q.at) > deferral.After && !x.interaction(q.id).Acked
+	}
+	wait.For(x.T, "each other click has the bot's answer", func() error {
+		return shown(slices.DeleteFunc(clicks.read(), hasExpired), 1)
+	})
 }
 
 // beginUsualDeploy is beginRestart with the default wait for a quiet moment.

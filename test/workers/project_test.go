@@ -114,21 +114,19 @@ func (p *project) fails(version string, code int, says string, flags ...string) 
 	p.Wants(version, code, code, p.run(code, append([]string{"deploy"}, flags...)...), says)
 }
 
-// answers says "!VERB SUBJECT", perhaps with a third word, and asserts the answer.
-func (p *project) answers(message, want string) {
+// answers uses the command /do with the text "!VERB SUBJECT", perhaps with a third word, and asserts the answer. Its
+// user tries again if he sees it fail, as while the cluster has no leader.
+func (p *project) answers(text, want string) {
 	p.T.Helper()
-	from, prefix := len(p.Sim.Ledger().PostedFrom(0)), strings.Join(strings.Fields(message[1:])[:2], " ")
-	_, err := p.say(sim.Say{Content: message})
-	p.Must(err)
-	var got string
-	wait.Until(p.T, "the bot answers "+message, func() bool {
-		return slices.ContainsFunc(p.Sim.Ledger().PostedFrom(from), func(m sim.Posted) (is bool) {
-			got, is = strings.CutPrefix(m.Content, prefix)
-			return is
-		})
+	var command sim.ID
+	wait.Until(p.T, "Discord has a first answer to "+text, func() bool {
+		command = p.useAs(0, p.channels[0], sim.Interact{Name: "do", Options: textOption("text", text)})
+		return p.awaitFailureOrAnswer(command)
 	})
-	if got = strings.TrimSpace(got); got != want {
-		p.T.Fatalf("%s: the answer is %q, want %q", message, got, want)
+	wait.Until(p.T, "the bot answers "+text, func() bool { return len(p.toldTo(command)) > 0 })
+	prefix := strings.Join(strings.Fields(text[1:])[:2], " ")
+	if got := p.toldTo(command)[0].Content; strings.TrimSpace(got) != strings.TrimSpace(prefix+" "+want) {
+		p.T.Fatalf("%s: the answer is %q, want %q", text, got, want)
 	}
 }
 

@@ -21,13 +21,37 @@ const longOutage = 30 * time.Second
 // replayed too fast.
 func TestSlowCommandsOfABacklogStayApart(t *testing.T) {
 	t.Parallel()
-	underBoth(t, kind{name: "numbered-tickets"}, byKill, openTickets)
-	underBoth(t, kind{name: "one-history", long: true}, byKill, askTheModel)
+	underBoth(t, kind{name: "slash-tickets"}, byKill, openTicketsBySlash)
+	underBoth(t, kind{name: "numbered-tickets", flags: replayingAll(), long: true}, byKill, openTickets)
+	underBoth(t, kind{name: "one-history", flags: replayingAll(), long: true}, byKill, askTheModel)
+}
+
+// openTicketsBySlash has three users ask while the bot is away. Under a plain supervisor they wait for its return.
+func openTicketsBySlash(x *botRun) {
+	const users = 3
+	x.File("tickets.txt", "0")
+	bringBack := x.takeAway()
+	if x.node == nil {
+		bringBack()
+		x.awaitRestart()
+	}
+	each(3*time.Second, func(i int) bool {
+		x.useAs(i, x.channels[0], sim.Interact{Name: "ticket", Options: textOption("user", fmt.Sprint("user", i))})
+		return i+1 < users
+	})
+	if x.node != nil {
+		bringBack()
+	}
+	x.wantOwnNumbers(x.awaitTold("ticket", users))
 }
 
 func openTickets(x *botRun) {
 	x.File("tickets.txt", "0")
-	numbers := x.useSlowly("ticket")
+	x.wantOwnNumbers(x.useSlowly("ticket"))
+}
+
+func (x *botRun) wantOwnNumbers(numbers map[string]string) {
+	x.T.Helper()
 	holders := map[string]int{}
 	for _, number := range numbers {
 		holders[number]++
@@ -61,38 +85,40 @@ func (x *botRun) wantNone(harmed, all int, what string) {
 	x.T.Logf("FIGURE 0 of %d %s", all, what)
 }
 
-// useSlowly has a new user say "!VERB USER" every 3 s, while the bot is away and then until it is prompt again. The
-// short form ends with the first user after a short outage. It returns what each user was told.
+// useSlowly has a new user say "!VERB USER" every 3 s, while the bot is away and then until it is prompt again. It
+// returns what each user was told.
 func (x *botRun) useSlowly(verb string) map[string]string {
 	const (
 		pause          = 3 * time.Second
 		longestCatchUp = 3 * time.Minute
 	)
-	outage := longOutage
-	if testing.Short() {
-		outage = 2 * pause
-	}
 	bringBack := x.takeAway()
 	users := 0
 	each(pause, func(i int) bool {
 		elapsed := time.Duration(i) * pause
-		if elapsed > outage+longestCatchUp {
+		if elapsed > longOutage+longestCatchUp {
 			x.T.Fatalf("the bot hasn't caught up within %v", longestCatchUp)
 		}
 		previousIsAnswered := len(x.Visible(fmt.Sprintf("%s user%d ", verb, i-1))) > 0
 		x.write(fmt.Sprintf("!%s user%d", verb, i))
 		users++
-		if elapsed == outage {
+		if elapsed == longOutage {
 			bringBack()
 			x.await("ready", 2)
 		}
-		return elapsed <= outage || !testing.Short() && !previousIsAnswered
+		return elapsed <= longOutage || !previousIsAnswered
 	})
 	x.awaitRestart()
 
 	if x.node == nil {
 		users = len(x.records("begins")) // the others are lost
 	}
+	return x.awaitTold(verb, users)
+}
+
+// awaitTold returns the rest of each answer "VERB USER ...", by its user.
+func (x *botRun) awaitTold(verb string, users int) map[string]string {
+	x.T.Helper()
 	wait.Until(x.T, "all users have their answers", func() bool { return len(x.Visible(verb+" ")) >= users })
 	told := map[string]string{}
 	for _, p := range x.Visible(verb + " ") {
@@ -117,7 +143,6 @@ func catchUpWhileBusy(x *botRun) {
 	wait.Until(x.T, "the outage is over", func() bool { return time.Since(gone) >= longOutage })
 	bringBack()
 
-	// An autocompletion has to wait until the bot has loaded, like any event.
 	wait.Until(x.T, "the new process has begun a command", func() bool {
 		begun := x.records("begins")
 		return begun[len(begun)-1].pid != x.pid

@@ -26,6 +26,17 @@ func underEachPolicy(t *testing.T, test func(t *testing.T, flags []string)) {
 	}
 }
 
+// underEachPolicyAndReplay is underEachPolicy, whose long form also has the full replay.
+func underEachPolicyAndReplay(t *testing.T, test func(t *testing.T, flags []string)) {
+	underEachPolicy(t, test)
+	if !testing.Short() {
+		t.Run("replay-all", func(t *testing.T) { test(t, replayingAll()) })
+	}
+}
+
+// replayingAll returns flags with replayAll.
+func replayingAll(flags ...string) []string { return append(slices.Clip(flags), replayAll) }
+
 // hasReruns reports whether the worker's flags have interrupted listeners called again.
 func (c *cluster) hasReruns() bool {
 	flags := strings.Join(slices.Concat(c.setup.flags, c.supervisorFlags), " ") + " " + *nodeFlags
@@ -74,6 +85,17 @@ func (c *cluster) finishAfterCrashes(l *load) {
 	lost := slices.DeleteFunc(l.read(), question.isAnswered)
 	c.T.Logf("FIGURE %d of %d messages have no answer; %d events were interrupted",
 		len(lost), len(l.read()), c.interrupted())
+}
+
+// finishAfterAbsences is load.finish for a bot that has been away. The status has to count the messages that it lacks.
+func (c *cluster) finishAfterAbsences(l *load) {
+	c.T.Helper()
+	l.stop()
+	wait.For(c.T, "each message has one answer, or is counted", func() error {
+		w, err := c.worker()
+		isIdle := wait.That(w.Unfinished == 0, "%d events are unfinished", w.Unfinished)
+		return cmp.Or(err, isIdle, shownUnlessInterrupted(l.read(), 1, int(w.Superseded+w.Interrupted)))
+	})
 }
 
 // whyNamesTheLost asserts that `botnode why` gives a reason for each message without an answer. That takes the

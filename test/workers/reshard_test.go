@@ -80,6 +80,7 @@ func (x *shardedRun) awaitShards(total int, isNoted bool) {
 		}
 		w := st.Bots[0].Worker
 		serves := w.State == api.WorkerActive && len(w.Parts) == x.processes() && w.Parts[0].TotalShards == total
+		serves = serves && allPartsServe(w)
 		hasNote := slices.ContainsFunc(st.Notes, func(n api.Problem) bool { return n.Code == "worker_shards_change" })
 		return wait.That(serves && hasNote == isNoted && st.Health == "ok", "%+v, %+v, %+v", w, st.Notes, st.Problems)
 	})

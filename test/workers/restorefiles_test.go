@@ -17,7 +17,7 @@ func (p *project) restores(args ...string) string {
 
 func TestWreckedFilesComeBack(t *testing.T) {
 	t.Parallel()
-	p := projectWithDatabase(t)
+	p := projectWithDatabase(t, replayAll)
 	migrationDeletesTooMuch(p)
 	l := p.numbered(10, "ping") // after the kill, which interrupts the commands that have begun
 	restoreAndUndo(p)

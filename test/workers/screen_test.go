@@ -4,6 +4,9 @@ package workers
 
 import (
 	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"path/filepath"
 	"slices"
 
@@ -53,11 +56,34 @@ func (s *site) postings(channels ...sim.ID) (all []posting) {
 	return all
 }
 
+// original returns an interaction's first message, which may be its "thinking". It is zero if there is none.
+func (s *site) original(in *sim.Interacted) posting {
+	path := fmt.Sprintf("/api/v10/webhooks/%d/%s/messages/@original", sim.BotID, in.Token)
+	response := httptest.NewRecorder()
+	s.Sim.ServeHTTP(response, httptest.NewRequest(http.MethodGet, path, nil))
+	return postingOf(response.Body.Bytes())
+}
+
 // toldTo returns the messages that an interaction has got, without those that only held the place of an answer.
 func (s *site) toldTo(interaction sim.ID) []sim.Posted {
 	return slices.DeleteFunc(s.Visible(""), func(p sim.Posted) bool {
 		return p.Interaction != interaction || p.Content == "" || p.Content == deferral.Stub
 	})
+}
+
+// fillPlaceholders gives each answer that began as a node's placeholder the text that the bot has put there.
+func (s *site) fillPlaceholders(questions []question) {
+	texts := map[sim.ID]string{}
+	for _, shown := range s.Sim.Ledger().ShownFrom(0) {
+		texts[shown.Message] = postingOf(shown.Data).Content
+	}
+	for _, q := range questions {
+		for i, p := range q.answers {
+			if p.Content == deferral.Stub {
+				q.answers[i].Content = texts[p.ID]
+			}
+		}
+	}
 }
 
 func clickOn(channel, message sim.ID, customID string) sim.Interact {

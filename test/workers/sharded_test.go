@@ -160,6 +160,19 @@ func (x *shardedRun) ask(shard int) string {
 	return fmt.Sprintf("echo %d.", x.pings)
 }
 
+// askBySlash uses a command in a shard. It returns a wait for its one answer, which a plain supervisor needn't give.
+func (x *shardedRun) askBySlash(shard int) (awaitAnswer func()) {
+	x.T.Helper()
+	command := x.useAs(0, x.channelOf(shard, x.total), sim.Interact{Name: "pay"})
+	return func() {
+		x.T.Helper()
+		wait.Until(x.T, "the command has one answer", func() bool {
+			told := x.toldTo(command)
+			return x.node == nil || len(told) == 1 && told[0].Content == "paid"
+		})
+	}
+}
+
 func (x *shardedRun) pingAll() {
 	x.T.Helper()
 	for shard := range x.total {
@@ -277,12 +290,10 @@ func harmsOf(t *testing.T, k shardedKind, botnode bool, flags ...string) map[str
 	x := startSharded(s, k, 4, botnode, flags...)
 	wait.Until(t, "the first process is ready", func() bool { return x.calls.mentions("ready 0 [0]") == nil })
 	x.awaitMessage(x.ask(0))
-	early := x.ask(last)
+	awaitEarly := x.askBySlash(last)
 	release()
 	x.await("ready", x.processes())
-	if botnode {
-		x.awaitMessage(early)
-	}
+	awaitEarly()
 	x.pingAll()
 
 	harms := map[string]int{}
@@ -313,7 +324,7 @@ func crashOneProcess(x *shardedRun) int {
 	release := x.hold("shard-2")
 	x.writeIn(2, "!crash")
 	x.await("started", before+1)
-	x.ask(2) // without botnode it is lost
+	awaitAnswer := x.askBySlash(2)
 	x.awaitMessage(x.ask(0))
 	if x.node != nil {
 		for _, text := range []string{"part 2", "on purpose"} {
@@ -324,6 +335,7 @@ func crashOneProcess(x *shardedRun) int {
 	}
 	release()
 	x.await("ready", before+1)
+	awaitAnswer()
 	x.pingAll()
 	return len(x.records("started")) - before
 }
@@ -399,7 +411,7 @@ func TestSlowShardsComeUp(t *testing.T) {
 	x := startSharded(s, shardedKinds[0], 12, true)
 	x.await("ready", 1) // before its first login, a bot has no session with Discord
 	for shard := range x.total {
-		x.awaitMessage(x.ask(shard))
+		x.askBySlash(shard)()
 		if ready := len(x.records("ready")); ready > shard+2 {
 			t.Errorf("shard %d has answered only when %d were ready", shard, ready)
 		}
@@ -439,7 +451,7 @@ func TestStartOutlastsTheBacklog(t *testing.T) {
 			k.command(t)
 			s := newShardedSite(t)
 			s.File("hold-loading.log", "")
-			x := startSharded(s, k, 2*k.perProcess(), true)
+			x := startSharded(s, k, 2*k.perProcess(), true, replayAll)
 			s.OK("joe", "config", "set", "catch_up_bytes=64KiB")
 			x.await("ready", 2)
 			for range 1000 {
@@ -471,7 +483,7 @@ func TestProgramWithSomeShardsServesThem(t *testing.T) {
 	x.startNodes(setup{command: []string{discordPy.runtime, "shard.py", "0", "1"}, oneNode: true})
 	x.await("ready", 1)
 	x.awaitMessage(x.ask(1))
-	late := x.ask(3)
+	awaitLate := x.askBySlash(3)
 	for _, text := range []string{"shards 2-3 of 4", "worker_parts"} {
 		wait.For(t, "the status names the missing shards", func() error { return x.node.says(text, "status") })
 	}
@@ -487,6 +499,7 @@ func TestProgramWithSomeShardsServesThem(t *testing.T) {
 	node := s.Nodes["joe"]
 	node.Args = append(node.Args[:len(node.Args)-2], "{first}", "{last}")
 	x.node.launch("joe")
-	x.awaitMessage(late)
+	awaitLate()
+	x.await("ready", 3)
 	x.pingAll()
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/testbot"
 	"github.com/botnode/botnode/internal/testkit/testcluster"
@@ -50,7 +51,7 @@ func discordOptions(channels int) sim.Options {
 	return sim.Options{
 		Guilds: 9, Channels: channels, Shards: shards, MaxConcurrency: shards, OneToken: true,
 		AllRights: true, IdentifyWindow: time.Nanosecond, ReplayBuffer: -1, GlobalLimit: -1, NoRouteLimits: true,
-		KeepShown: true,
+		KeepShown: true, IsStub: deferral.IsStub, // a stub is deleted again, so it is no answer
 	}
 }
 

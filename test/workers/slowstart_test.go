@@ -11,13 +11,14 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // Discord allows three seconds for a deferral, so no other test runs beside this one.
-func TestSlowStartFailsNoInteraction(t *testing.T) {
+func TestSlowStartFailsNoCommand(t *testing.T) {
 	inEachLibrary(t, func(t *testing.T, command []string) {
-		underEachPolicy(t, func(t *testing.T, flags []string) { testSlowStart(t, command, flags) })
+		underEachPolicyAndReplay(t, func(t *testing.T, flags []string) { testSlowStart(t, command, flags) })
 	})
 }
 
@@ -32,7 +33,7 @@ func testSlowStart(t *testing.T, command, flags []string) {
 	c.serving()
 	g := s.commandsAndClicks()
 	var outages []outage
-	defer func() { g.judge(outages, start, c.hasReruns()) }() // also if a wait fails
+	defer func() { g.judge(outages, start, c) }() // also if a wait fails
 	g.disturb(c, start, stops, func(o outage) { outages = append(outages, o) })
 	g.stop()
 	wait.For(t, "no message waits for its answer", func() error {
@@ -69,6 +70,7 @@ func (g *usage) disturb(c *cluster, start time.Duration, stops []stop, made func
 // tally is what became of the uses during one kind of stop.
 type tally struct {
 	asked, late, shardless, doubled int
+	expired                         int           // the clicks that no process could answer in time
 	notified                        int           // the uses that have the notice instead of an answer
 	slowest                         time.Duration // to the first answer or the deferral
 	faults                          []error
@@ -83,12 +85,16 @@ type evidence struct {
 	start     time.Duration // of the bot
 	hasReruns bool
 	notices   map[sim.ID]int // by interaction
+	// Without replaysAll, a click fails if it has expired before the next of the logins.
+	replaysAll bool
+	logins     []call
 }
 
-func (g *usage) judge(outages []outage, start time.Duration, hasReruns bool) {
+func (g *usage) judge(outages []outage, start time.Duration, c *cluster) {
 	e := evidence{
 		records: map[sim.ID]sim.InteractionRecord{}, exists: map[sim.ID]bool{}, resumes: g.Sim.Ledger().Resumes(),
-		outages: outages, start: start, hasReruns: hasReruns, notices: map[sim.ID]int{},
+		outages: outages, start: start, hasReruns: c.hasReruns(), notices: map[sim.ID]int{},
+		replaysAll: c.replaysAll(), logins: c.calls.ofKind("ready"),
 	}
 	for _, p := range g.Sim.Ledger().Posted() {
 		if isNotice(p) {
@@ -112,9 +118,9 @@ func (g *usage) judge(outages []outage, start time.Duration, hasReruns bool) {
 			}
 		}
 		g.T.Logf("FIGURE %-11s %d times: of %d interactions %d were answered late, %d failed while no node had their "+
-			"shard, %d were in flight and are shown twice, %d got the notice, %d went wrong otherwise; "+
-			"slowest acknowledgement %v",
-			group[0].name, len(group), n.asked, n.late, n.shardless, n.doubled, n.notified, len(n.faults), n.slowest)
+			"shard, %d clicks expired, %d were in flight and are shown twice, %d got the notice, "+
+			"%d went wrong otherwise; slowest acknowledgement %v", group[0].name, len(group),
+			n.asked, n.late, n.shardless, n.expired, n.doubled, n.notified, len(n.faults), n.slowest)
 		notified += n.notified
 		if err := errors.Join(n.faults[:min(8, len(n.faults))]...); err != nil {
 			g.T.Errorf("%s:\n%v", group[0].name, err)
@@ -148,6 +154,9 @@ func (n *tally) add(u use, o outage, e evidence) (err error) {
 	case !r.Acked && e.shardless(r, o):
 		n.shardless++
 		return nil
+	case !r.Acked && u.clicked != 0 && e.expiresUnseen(u, o):
+		n.expired++
+		return nil
 	case !r.Acked:
 		return fmt.Errorf("%v has failed", u)
 	case len(u.answers) == 0 && e.notices[u.id] == 1 && !e.hasReruns && !o.planned:
@@ -166,6 +175,13 @@ func (n *tally) add(u use, o outage, e evidence) (err error) {
 		err = errors.Join(err, u.check(postingOf(a.Data)))
 	}
 	return err
+}
+
+// expiresUnseen reports whether a click came while the bot was away, and too long before its return.
+func (e evidence) expiresUnseen(u use, o outage) bool {
+	const onItsWay = time.Second // to the process that has ended
+	i := slices.IndexFunc(e.logins, func(login call) bool { return login.at.After(o.from) })
+	return !e.replaysAll && i >= 0 && o.from.Sub(u.at) < onItsWay && e.logins[i].at.Sub(u.at) > deferral.After
 }
 
 // inFlight reports whether a node was lost while it sent an answer. That may be one from the previous stop's backlog.

@@ -56,16 +56,28 @@ func (b *spreadBot) awaitBalance() (w api.Worker) {
 			}
 		}
 		isBalanced := len(w.Parts) == b.parts && slices.Max(loads)-slices.Min(loads) <= 1 && w.Restart == nil
-		return cmp.Or(err, wait.That(isBalanced, "%+v, %+v", w.Parts, w.Restart), b.well())
+		return cmp.Or(err, wait.That(isBalanced && allPartsServe(&w), "%+v, %+v", w.Parts, w.Restart), b.well())
 	})
 	return w
+}
+
+func allPartsServe(w *api.Worker) bool {
+	return !slices.ContainsFunc(w.Parts, func(part api.WorkerPart) bool { return part.State != api.WorkerActive })
 }
 
 // countsAllGuilds asks the manager for all processes' guilds.
 func (b *spreadBot) countsAllGuilds() {
 	b.T.Helper()
-	if b.hasManager {
-		b.answers("!count guilds", fmt.Sprint(len(b.Sim.GuildIDs())))
+	if !b.hasManager {
+		return
+	}
+	const answer = "count guilds "
+	before := len(b.Visible(answer))
+	_, err := b.say(sim.Say{Content: "!count guilds"})
+	b.Must(err)
+	wait.Until(b.T, "the bot counts its guilds", func() bool { return len(b.Visible(answer)) > before })
+	if got, want := b.Visible(answer)[before].Content, fmt.Sprint(answer, len(b.Sim.GuildIDs())); got != want {
+		b.T.Fatalf("the answer is %q, want %q", got, want)
 	}
 }
 
@@ -182,7 +194,7 @@ func testSpreadBot(t *testing.T, flags []string) {
 	if testing.Short() {
 		total = 3
 	}
-	flags = append(flags, "--worker-canary=1s")
+	flags = append(flags, replayAll, "--worker-canary=1s")
 	t.Run("ShardingManager", func(t *testing.T) {
 		newSpreadBot(t, []string{"node", "shards.js"}, "manager", total, total, flags...).withstandFaults()
 	})
@@ -327,7 +339,7 @@ func TestSpreadBotGetsAnotherShard(t *testing.T) {
 			b.awaitBalance()
 			counts.stop()
 			b.countsAllGuilds()
-			messages.finish()
+			b.finishAfterAbsences(messages)
 		})
 	}
 }

@@ -47,7 +47,8 @@ func TestStarvedNodesKeepTheirBot(t *testing.T) {
 	for _, seeds := range [][3]uint64{{1, 1, 1}, {10, 11, 12}, {20, 21, 22}, {30, 31, 32}} {
 		t.Run(fmt.Sprint(seeds), func(t *testing.T) {
 			t.Parallel()
-			c := newCluster(newSite(t, 4), setup{command: discordJS.command(t)})
+			// The nodes' stalls can add up to a pause that is an absence.
+			c := newCluster(newSite(t, 4), setup{command: discordJS.command(t), flags: replayingAll()})
 			c.serving()
 			l := c.numbered(5, "echo")
 			l.served(0)

@@ -35,7 +35,7 @@ func TestStopAndResume(t *testing.T) {
 		w := c.active()
 		t.Log(c.OK("joe", "stop", "--notice", notice))
 		c.Must(ended(w.pid))
-		_, err := c.say(sim.Say{Content: "!echo waited"})
+		_, err := c.say(sim.Say{Content: "!echo missed"})
 		c.Must(err)
 		refused := c.refusedCommand()
 		wait.For(t, "why knows of the notice", func() error { return c.says("got the notice", "why", refused.String()) })
@@ -57,11 +57,9 @@ func TestStopAndResume(t *testing.T) {
 		}
 		before := len(ofTheBot())
 		t.Log(c.OK("joe", "resume"))
-		wait.For(t, "the bot has caught up", func() error {
-			now, err := c.worker()
-			return wait.That(err == nil && now.Unfinished == 0, "%+v, %v", now, err)
-		})
-		if later := ofTheBot()[before:]; len(later) != 1 || !strings.Contains(later[0].Content, "waited") {
+		c.awaitCall("!echo again")
+		wait.Until(t, "the bot answers", func() bool { return len(c.Visible("echo again")) > 0 })
+		if later := ofTheBot()[before:]; len(later) != 1 || later[0].Content != "echo again" {
 			t.Errorf("after the resume, the bot has sent %+v", later)
 		}
 	})

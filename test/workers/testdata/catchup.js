@@ -5,14 +5,13 @@ const { once } = require('node:events');
 const fs = require('node:fs');
 const net = require('node:net');
 const { setTimeout: sleep } = require('node:timers/promises');
-const { ButtonStyle, Client, ComponentType, Events, Partials } = require('discord.js');
+const { ButtonStyle, Client, ComponentType, Events } = require('discord.js');
 
 /** @typedef {import('discord.js').Message<true>} Message */
 
 const { CALLS, DISCORD_API, DISCORD_TOKEN, KIND } = process.env;
 const client = new Client({
-  intents: ['Guilds', 'GuildMessages', 'GuildMessageReactions', 'GuildVoiceStates', 'MessageContent'],
-  partials: [Partials.Message, Partials.Reaction, Partials.User],
+  intents: ['Guilds', 'GuildMessages', 'MessageContent'],
   rest: DISCORD_API ? { api: DISCORD_API } : {},
 });
 /** @param {string} kind */
@@ -40,14 +39,10 @@ const commands = {
     for (let second = 0; second < 6; second++) await sleep(1000); // one long sleep would count as no work
     await m.channel.send(`answer ${id}`);
   },
-  '!work': () => sleep(2000),
   // A transaction of Prisma 7 races its beginning against an abort that never comes.
   async '!pay'(m) {
     await Promise.race([fs.promises.stat('.'), once(new AbortController().signal, 'abort').then(() => {})]);
     await m.channel.send('paid');
-  },
-  async '!voice'(m) {
-    record('channel', (await m.guild.channels.create({ name: 'voice', type: 2 })).id);
   },
   '!menu'(m) {
     const button = { type: ComponentType.Button, style: ButtonStyle.Primary, customId: 'next', label: 'next' };
@@ -59,9 +54,6 @@ client.on(Events.MessageCreate, (m) => {
   const [name, argument] = m.content.split(' ');
   return commands[name]?.(m, argument);
 });
-client.on(Events.MessageReactionAdd, () => record('plus'));
-client.on(Events.MessageReactionRemove, () => record('minus'));
-client.on(Events.VoiceStateUpdate, (_, state) => record(state.channelId ? 'enters' : 'leaves'));
 client.on(Events.InteractionCreate, async (i) => {
   await i.deferUpdate();
   await i.channel.send('turned');

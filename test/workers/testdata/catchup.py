@@ -12,8 +12,7 @@ if api := os.environ.get("DISCORD_API"):
     discord.http.Route.BASE = api + "/v10"
     discord.gateway.DiscordWebSocket.DEFAULT_GATEWAY = yarl.URL(api).origin().with_scheme("ws")
 
-intents = discord.Intents(
-    guilds=True, guild_messages=True, guild_reactions=True, voice_states=True, message_content=True)
+intents = discord.Intents(guilds=True, guild_messages=True, message_content=True)
 bot = discord.Client(intents=intents, guild_ready_timeout=0.2)
 kept: list[Any] = []
 
@@ -55,32 +54,13 @@ async def on_message(message: discord.Message) -> None:
         for _ in range(6):  # one long sleep would count as no work
             await asyncio.sleep(1)
         await message.channel.send(f"answer {argument}")
-    elif name == "!work":
-        await asyncio.sleep(2)
     elif name == "!pay":
         kept.extend(map(asyncio.create_task, (asyncio.to_thread(os.stat, "."), asyncio.Event().wait())))
         await asyncio.wait(kept[-2:], return_when=asyncio.FIRST_COMPLETED)
         await message.channel.send("paid")
-    elif name == "!voice":
-        record("channel", (await message.guild.create_voice_channel("voice")).id)
     elif name == "!menu":
         view = discord.ui.View(timeout=None).add_item(discord.ui.Button(label="next", custom_id="next"))
         await message.channel.send("menu", view=view)
-
-
-@bot.event
-async def on_raw_reaction_add(_: object) -> None:
-    record("plus")
-
-
-@bot.event
-async def on_raw_reaction_remove(_: object) -> None:
-    record("minus")
-
-
-@bot.event
-async def on_voice_state_update(_: object, __: object, state: discord.VoiceState) -> None:
-    record("enters" if state.channel else "leaves")
 
 
 @bot.event

@@ -1,9 +1,9 @@
-// The bot of ../chores_test.go, which clears channels and reminds users. It catches no error.
+// The bot of ../chores_test.go, which reminds users.
 'use strict';
 
 const fs = require('node:fs');
 const { setTimeout: sleep } = require('node:timers/promises');
-const { Client, Events, MessageFlags } = require('discord.js');
+const { Client, Events } = require('discord.js');
 
 const { CALLS, DISCORD_API, DISCORD_TOKEN } = process.env;
 const client = new Client({
@@ -19,26 +19,6 @@ async function remind(m) {
   await m.reply('it is time');
 }
 
-/** @type {Record<string, (i: import('discord.js').ChatInputCommandInteraction) => Promise<void>>} */
-const commands = {
-  async clear(i) {
-    await i.channel.bulkDelete(2);
-    await i.reply('cleared');
-  },
-  async roll(i) {
-    await i.deferReply({ withResponse: true });
-    await i.editReply('rolling');
-    await i.fetchReply();
-    await i.editReply('rolled');
-    const hint = await i.followUp({ content: 'hint', flags: MessageFlags.Ephemeral });
-    await i.deleteReply(hint);
-  },
-};
-
-client.on(Events.InteractionCreate, async (i) => {
-  await commands[i.commandName](i);
-  record('ends', i.id);
-});
 client.on(Events.MessageCreate, async (m) => {
   const [name, argument] = m.content.split(' ');
   if (name === '!ping') {

@@ -26,24 +26,6 @@ async def remind_later(ctx: commands.Context) -> None:
     await ctx.reply("it is time")
 
 
-@bot.tree.command()
-async def clear(interaction: discord.Interaction) -> None:
-    await interaction.channel.purge(limit=2)
-    await interaction.response.send_message("cleared")
-    record("ends", interaction.id)
-
-
-@bot.tree.command()
-async def roll(interaction: discord.Interaction) -> None:
-    await interaction.response.defer()
-    await interaction.followup.send("rolling")
-    answer = await interaction.original_response()
-    await answer.edit(content="rolled")
-    hint = await interaction.followup.send("hint", ephemeral=True)
-    await hint.delete()
-    record("ends", interaction.id)
-
-
 @bot.command()
 async def ping(ctx: commands.Context, id: str) -> None:
     record("pinged", id)

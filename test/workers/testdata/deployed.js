@@ -41,15 +41,22 @@ const verbs = {
   '!wait': passGate,
 };
 
+/**
+ * @param {string} order a message, or the text of a slash command
+ * @param {(answer: string) => Promise<unknown>} reply
+ */
+async function obey(order, reply) {
+  const [verb, subject, text] = order.split(' ');
+  if (!verbs[verb]) return;
+  if (version.includes('throws')) throw new Error('this version has a bug');
+  if (version.includes('exits')) process.exit(1);
+  await reply(`${verb.slice(1)} ${subject} ${await verbs[verb](subject, text)}`);
+}
+
 const client = new Client({ intents: ['Guilds', 'GuildMembers', 'GuildMessages', 'MessageContent'] });
 client.once(Events.ClientReady, () => {
   fs.appendFileSync(CALLS, `${process.pid} ${Date.now()}000 ready 0 ${process.uptime()}s\n`);
 });
-client.on(Events.MessageCreate, async (message) => {
-  const [verb, subject, text] = message.content.split(' ');
-  if (!verbs[verb]) return;
-  if (version.includes('throws')) throw new Error('this version has a bug');
-  if (version.includes('exits')) process.exit(1);
-  await message.channel.send(`${verb.slice(1)} ${subject} ${await verbs[verb](subject, text)}`);
-});
+client.on(Events.MessageCreate, (message) => obey(message.content, (answer) => message.channel.send(answer)));
+client.on(Events.InteractionCreate, (use) => obey(use.options.getString('text'), (answer) => use.reply(answer)));
 Promise.resolve(version.startsWith('start') && passGate(version)).then(() => client.login(DISCORD_TOKEN));

@@ -1,9 +1,7 @@
 """The bot of moderator.js, in discord.py."""
 
-import datetime
 import os
 import time
-import traceback
 
 import discord
 import yarl
@@ -14,9 +12,8 @@ if api := os.environ.get("DISCORD_API"):
     discord.http.Route.BASE = api + "/v10"
     discord.gateway.DiscordWebSocket.DEFAULT_GATEWAY = yarl.URL(api).origin().with_scheme("ws")
 
-intents = discord.Intents(guilds=True, members=True, guild_messages=True, voice_states=True, message_content=True)
-bot = commands.Bot("!", intents=intents, help_command=None, guild_ready_timeout=0.2)
-chat_times = {}
+intents = discord.Intents(guilds=True, members=True, guild_messages=True, message_content=True)
+bot = commands.Bot("!", intents=intents, guild_ready_timeout=0.2)
 
 
 def record(kind, id="[]"):
@@ -43,11 +40,6 @@ async def ping(ctx, id):
 
 
 @bot.command()
-async def help(ctx):
-    await ctx.reply("help")
-
-
-@bot.command()
 async def ticket(ctx):
     async for _ in ctx.channel.history():
         pass
@@ -59,25 +51,6 @@ async def role(ctx, name):
     await ctx.author.add_roles(get(ctx.guild.roles, name=name), atomic=False)
     await ctx.guild.query_members(user_ids=[ctx.author.id])
     record("given", name)
-
-
-@bot.command()
-async def rooms(ctx):
-    for name in ("create", "room", "lounge"):
-        channel = await ctx.guild.create_voice_channel(name)
-        record(name, channel.id)
-
-
-@bot.listen("on_message")
-async def filter_spam(message):
-    if message.author.bot or message.content.startswith("!"):
-        return
-    now = time.monotonic()
-    recent = [at for at in [*chat_times.get(message.author.id, ()), now] if now - at < 5]
-    chat_times[message.author.id] = recent
-    if len(recent) > 5:
-        await message.author.timeout(datetime.timedelta(minutes=1))
-    record("chat", message.content)
 
 
 @bot.tree.command()
@@ -94,19 +67,6 @@ async def swap(interaction: discord.Interaction):
 async def on_member_update(before, after):
     for gained in set(after.roles) - set(before.roles):
         record("gained", gained.name)
-
-
-@bot.event
-async def on_voice_state_update(member, _, state):
-    if state.channel and state.channel.name == "create":
-        await member.move_to(get(member.guild.channels, name="room"))
-        record("moved", member.id)
-
-
-@bot.event
-async def on_command_error(_, error):
-    traceback.print_exception(error)
-    record("error")
 
 
 @bot.event

@@ -68,9 +68,19 @@ function buttons(customId) {
 // All users share it, as in bots that keep one chat with their model.
 let history = [];
 
+/**
+ * Returns the answer.
+ * @param {string} user
+ */
+async function openTicket(user) {
+  const number = Number(fs.readFileSync('tickets.txt', 'utf8')) + 1;
+  await sleep(2000);
+  fs.writeFileSync('tickets.txt', String(number));
+  return `ticket ${user} ${number}`;
+}
+
 const typedCommands = {
   ping: (m, id) => m.channel.send(`pong ${id}`),
-  balance: (m, user) => m.channel.send(`balance ${balances.get(user) ?? 0}`),
   panel: (m) => m.channel.send({ content: 'panel', components: buttons('open') }),
   async note(m, id) {
     record('notes', id);
@@ -78,10 +88,7 @@ const typedCommands = {
   },
   async ticket(m, user) {
     record('begins', user);
-    const number = Number(fs.readFileSync('tickets.txt', 'utf8')) + 1;
-    await sleep(2000);
-    fs.writeFileSync('tickets.txt', String(number));
-    await m.channel.send(`ticket ${user} ${number}`);
+    await m.channel.send(await openTicket(user));
   },
   async ask(m, user) {
     record('begins', user);
@@ -94,6 +101,8 @@ const typedCommands = {
 let jobs = 0;
 
 const slashCommands = {
+  balance: (i) => i.reply(`balance ${balances.get(i.options.getString('user')) ?? 0}`),
+  ticket: async (i) => i.reply(await openTicket(i.options.getString('user'))),
   async work(i) {
     const milliseconds = 1000 + (jobs++ % 5) * 500;
     await i.deferReply();

@@ -108,9 +108,9 @@ async def ping(ctx, id):
     await ctx.send(f"pong {id}")
 
 
-@bot.command()
-async def balance(ctx, user):
-    await ctx.send(f"balance {balances.get(user, 0)}")
+@bot.tree.command()
+async def balance(interaction: discord.Interaction, user: str):
+    await interaction.response.send_message(f"balance {balances.get(user, 0)}")
 
 
 @bot.command()
@@ -124,14 +124,24 @@ async def note(ctx, id):
     await ctx.send(f"noted {id}")
 
 
-@bot.command()
-async def ticket(ctx, user):
-    record("begins", user)
+async def open_ticket(user):
+    """Returns the answer."""
     counter = pathlib.Path("tickets.txt")
     number = int(counter.read_text()) + 1
     await asyncio.sleep(2)
     counter.write_text(str(number))
-    await ctx.send(f"ticket {user} {number}")
+    return f"ticket {user} {number}"
+
+
+@bot.command()
+async def ticket(ctx, user):
+    record("begins", user)
+    await ctx.send(await open_ticket(user))
+
+
+@bot.tree.command(name="ticket")
+async def ticket_command(interaction: discord.Interaction, user: str):
+    await interaction.response.send_message(await open_ticket(user))
 
 
 @bot.command()
