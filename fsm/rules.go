@@ -262,6 +262,8 @@ const (
 	rulesLoading = 13 // a worker's copy that is still loading may be active, and its start isn't over yet
 
 	rulesDrainsOn = 13 // a worker's copy that a signal stops, and that has no successor, runs new events until it ends
+
+	rulesNeededHome = 13 // a worker may return to its home node without the setting failback
 )
 
 // OldestHeldRules are the oldest rules at which an operator can keep a cluster with --hold-rules. Under these rules and

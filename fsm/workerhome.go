@@ -1,6 +1,10 @@
 package fsm
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/botnode/botnode/internal/operator/setting"
+)
 
 // This file decides on which node a worker runs. Its home node is the one that its placement prefers most.
 // docs/design/placement.md gives the reasons for the rules.
@@ -147,9 +151,17 @@ func (x reconciler) mayFailBack() bool {
 	return x.b.Config.Failback
 }
 
+// ReturnsIfNeeded reports whether a worker that needs its home node returns there even without the setting failback.
+// The leader judges that need, so that a later version can know of more needs without new rules.
+func (s *State) ReturnsIfNeeded(b *Bot) bool {
+	return s.hasRules(rulesNeededHome) && setting.Of(b.Config.Settings, "failback_if_needed").Bool()
+}
+
+func (s *State) mayReturn(b *Bot) bool { return b.Config.Failback || s.ReturnsIfNeeded(b) }
+
 // returnTarget returns the node to which a fail-back would move the worker or one of its parts, or no node.
 func (x reconciler) returnTarget() NodeRef {
-	if !x.b.Config.Failback || x.b.Releases.Next != 0 { // a deploy is about to restart the worker anyway
+	if !x.s.mayReturn(x.b) || x.b.Releases.Next != 0 { // a deploy is about to restart the worker anyway
 		return NodeRef{}
 	}
 	for _, x.Consumer = range x.b.ofWorker {
@@ -181,7 +193,7 @@ func (x reconciler) endNeedlessMoves() {
 // ReturnTarget returns the node to which a ReturnWorker would move a bot's worker now, or no node.
 func (s *State) ReturnTarget(b *Bot) NodeRef {
 	main := b.mainConsumer()
-	if main == nil || !b.Config.Failback || b.Home.IsReturning || !s.hasRules(RulesHome) {
+	if main == nil || !s.mayReturn(b) || b.Home.IsReturning || !s.hasRules(RulesHome) {
 		return NodeRef{}
 	}
 	x := newReconciler(s, b, main)

@@ -1,6 +1,7 @@
 package fsm
 
-// Port is the first fixed port on which a worker listens. It decides nothing: the status names it.
+// Port is the first fixed port on which a worker listens. The status names it, and the leader takes it for a
+// reason to return the worker to its home node.
 type Port struct {
 	// Copy is the id of the last copy that has listened, and Number is its port.
 	Copy, Number uint64

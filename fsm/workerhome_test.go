@@ -61,7 +61,56 @@ func TestWhatCallsAReturnOff(t *testing.T) {
 			b.wantStarted("1 active")
 		})
 	}
-	awayBench(t, `,"placement":"prefer:joe"`).wantCode(Old, returnTo(joe))
+}
+
+// onlyHome is the placement that `botnode setup` gives a bot.
+const onlyHome = `,"placement":"prefer:joe"`
+
+func TestReturnWithoutFailbackTakesItsRulesAndItsSetting(t *testing.T) {
+	b := awayBench(t, onlyHome)
+	b.must(returnTo(joe), b.quietMoment(1))
+	b.wantStarted("1 draining")
+
+	awayBench(t, onlyHome+`,"settings":{"failback_if_needed":"false"}`).wantCode(Old, returnTo(joe))
+
+	b = awayBench(t, onlyHome)
+	b.state.Rules = rulesNeededHome - 1
+	b.wantCode(Old, returnTo(joe))
+}
+
+func TestEachKindOfRestartEndsAtHome(t *testing.T) {
+	restart := RestartConsumer{ConsumerRef: theWorker, Version: 2}
+	for name, cause := range map[string]func(*bench){
+		"a crash":               func(b *bench) { b.must(crash(1, false)) },
+		"an early crash":        func(b *bench) { b.must(crash(1, true)) },
+		"a scheduled restart":   func(b *bench) { b.must(&RestartBySetting{AutoRestart{Copy: 1}, restart}) },
+		"an operator's restart": func(b *bench) { b.must(&restart) },
+		"a deploy": func(b *bench) {
+			b.deploy()
+			b.install(2, InstallDone, mike, joe)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := awayBench(t, onlyHome)
+			cause(b)
+			b.do(raise(1, CopyGone))
+			b.wantStarted("3 starting")
+		})
+	}
+}
+
+// Nothing has tried the home since it came back, so the state can't tell a broken home from a broken release.
+func TestUntriedBrokenHomeFailsOneDeploy(t *testing.T) {
+	b := awayBench(t, onlyHome)
+	b.deploy()
+	b.install(2, InstallDone, mike, joe)
+	b.must(raise(1, CopyGone), exclusiveOffer(4, joe), crash(3, true))
+	b.must(exclusiveOffer(5, joe), crash(4, true), raise(2, CopyReady), exclusiveOffer(6, mike))
+	b.wantStarted("2 active")
+	b.deploy()
+	b.install(3, InstallDone, mike, joe)
+	b.must(raise(2, CopyGone))
+	b.wantStarted("6 starting")
 }
 
 // failedHomeBench has copy 2 at mike, after 3 has failed at joe. mike offers 4, and joe 5.
@@ -204,6 +253,15 @@ func TestReturnIsUndoneAtTheThirdCrash(t *testing.T) {
 	}
 	b.must(raise(2, CopyReady))
 	b.wantCode(Old, returnTo(joe))
+}
+
+func TestReturnIsUndoneAtACrashDuringTheLoading(t *testing.T) {
+	b := awayBench(t, homeIsJoe)
+	b.must(returnTo(joe), b.quietMoment(1), raise(1, CopyGone))
+	b.must(&ReportLoading{ConsumerRef: theWorker, ID: 3, IsLoading: true}, exclusiveOffer(4, joe))
+	b.wantStarted("3 active")
+	b.must(crash(3, true))
+	b.wantStarted("2 starting")
 }
 
 func TestNoReleaseBeginsOnAFailedHome(t *testing.T) {

@@ -2,9 +2,12 @@ package api
 
 // WorkerHome says on which node a worker should run, and why it doesn't.
 type WorkerHome struct {
-	// Nodes are the home nodes: those that the placement prefers most. Failback is the setting failback.
+	// Nodes are the home nodes: those that the placement prefers most. Failback means that the worker returns there by
+	// itself, because of the setting failback or because of Need.
 	Nodes    []string `json:"nodes,omitempty"`
 	Failback bool     `json:"failback,omitempty"`
+	// Need says why a worker that is away needs its home node, or is "" if no need is known.
+	Need string `json:"need,omitempty"`
 	// IsReturning means that a fail-back has begun, and may be waiting for a quiet moment.
 	IsReturning bool `json:"is_returning,omitempty"`
 	// ReturnWaitMS is the longest time for which a home node has to be fit before a fail-back begins. Unfit says why a

@@ -15,7 +15,7 @@ import (
 func keysOfSetup(c *fsm.Config) map[string]any {
 	return map[string]any{
 		link.KeyMaxMemory: c.WorkerMaxMemory, link.KeyRestartAt: c.WorkerRestartAt,
-		"placement": c.Placement, "failback": c.Failback, "shards": c.Shards,
+		"placement": c.Placement, "shards": c.Shards,
 	}
 }
 

@@ -17,7 +17,6 @@ import (
 // With these variables of --node-env, the user decides where the bot runs.
 const (
 	placementVariable = "BOTNODE_PLACEMENT"
-	failbackVariable  = "BOTNODE_FAILBACK"
 	partsVariable     = "BOTNODE_WORKER_PARTS"
 )
 
@@ -67,15 +66,13 @@ func (f *facts) hostOfFrom() *machine {
 
 // needsFirstHome reports whether nobody has said yet where a new bot is to run.
 func (f *facts) needsFirstHome() bool {
-	settings := f.settings()
 	if f.cluster == nil {
-		isSpread := cmp.Or(settings[partsVariable], "off") != "off" // a home would get all of its parts
+		isSpread := cmp.Or(f.settings()[partsVariable], "off") != "off" // a home would get all of its parts
 		return !isSpread
 	}
 	c := &f.cluster.config
-	// A failback without a preferred node is left when the user has turned off the home of an earlier run.
-	hadHome := c.Failback && settings[failbackVariable] == ""
-	return len(preferredBy(c.Placement)) == 0 && c.WorkerParts == "" && !hadHome
+	// A run sets the home before it deploys. So if there is a release, and no home, the user has turned it off.
+	return len(preferredBy(c.Placement)) == 0 && c.WorkerParts == "" && !f.cluster.hasReleases
 }
 
 // losesHome reports whether the bot has a home that this run, or the interrupted one before it, leaves behind.
@@ -125,17 +122,11 @@ func (p *planner) planHome() {
 		p.add(s, "make %s the bot's home, in place of %s: %s", s.on.host, former, keys)
 		return
 	}
-	if s.setsFailback = p.settings()[failbackVariable] == ""; s.setsFailback {
-		keys += " failback=true"
-	}
 	p.add(s, "make %s the bot's home: %s", s.on.host, keys)
 }
 
 func (r *run) setHome(ctx context.Context, s step) error {
-	return configure(ctx, r.client(s.via), func(c *fsm.Config) {
-		c.Placement = "prefer:" + s.on.id
-		c.Failback = c.Failback || s.setsFailback
-	})
+	return configure(ctx, r.client(s.via), func(c *fsm.Config) { c.Placement = "prefer:" + s.on.id })
 }
 
 // awaitHome waits until the home offers to run the bot. A deploy waits only for the installs of the nodes that do, so

@@ -10,12 +10,11 @@ import (
 	"github.com/botnode/botnode/internal/input/envfile"
 )
 
-func placed(placement string, failback bool) change {
-	return func(f *facts) {
-		f.cluster.config.Placement = placement
-		f.cluster.config.Failback = failback
-	}
+func placed(placement string) change {
+	return func(f *facts) { f.cluster.config.Placement = placement }
 }
+
+func beforeFirstDeploy(f *facts) { f.cluster.hasReleases = false }
 
 func beforeFirstStart(f *facts) { f.cluster.served = false }
 
@@ -35,7 +34,7 @@ func planAfter(members, wanted string, changes []change) *plan {
 
 func TestHome(t *testing.T) {
 	const all = "a b c"
-	atA := placed("prefer:a", true)
+	atA := placed("prefer:a")
 	oldIsC := func(f *facts) {
 		f.oldAtFrom.machineID = "one"
 		f.at("c").machineID = "one"
@@ -46,22 +45,20 @@ func TestHome(t *testing.T) {
 		sets                  string
 		steps                 string // a part of them
 	}{
-		{name: "the first host", wanted: "b a c", sets: "prefer:b failback=true", steps: "home:b deploy"},
-		{name: "one host", wanted: "a", sets: "prefer:a failback=true"},
-		{name: "--from", wanted: all, changes: []change{from("me@b:bot")}, sets: "prefer:b failback=true"},
+		{name: "the first host", wanted: "b a c", sets: "prefer:b", steps: "home:b deploy"},
+		{name: "one host", wanted: "a", sets: "prefer:a"},
+		{name: "--from", wanted: all, changes: []change{from("me@b:bot")}, sets: "prefer:b"},
 		{name: "--from by an alias", wanted: all, changes: []change{from("old:bot"), oldIsC},
-			sets: "prefer:c failback=true"},
-		{name: "--from outside", wanted: all, changes: []change{from("old:bot")}, sets: "prefer:a failback=true"},
+			sets: "prefer:c"},
+		{name: "--from outside", wanted: all, changes: []change{from("old:bot")}, sets: "prefer:a"},
 		{name: "the user's placement", wanted: all, changes: []change{withNodeEnv(placementVariable, "spread")}},
-		{name: "the user's failback", wanted: all, changes: []change{withNodeEnv(failbackVariable, "false")},
-			sets: "prefer:a"},
 		{name: "a spread bot", wanted: all, changes: []change{withNodeEnv(partsVariable, "4/12")}},
 
 		{name: "killed before the step", members: all, wanted: all,
-			changes: []change{beforeFirstStart, placed("spread", false)}, sets: "prefer:a failback=true"},
+			changes: []change{beforeFirstStart, beforeFirstDeploy, placed("spread")}, sets: "prefer:a"},
 		{name: "killed after the step", members: all, wanted: "c b a", changes: []change{beforeFirstStart, atA}},
 		{name: "turned off after a failed start", members: all, wanted: all,
-			changes: []change{beforeFirstStart, placed("spread", true)}},
+			changes: []change{beforeFirstStart, placed("spread")}},
 		{name: "changed after a failed start", members: all, wanted: all,
 			changes: []change{beforeFirstStart, atA, from("b:bot"), remembered("b:bot", false)}},
 		{name: "another --from after a failed start", members: all, wanted: all,
@@ -70,7 +67,7 @@ func TestHome(t *testing.T) {
 			changes: []change{beforeFirstStart, atA, removing("a")}, sets: "prefer:b"},
 
 		{name: "a cluster without one grows and is upgraded", members: "a", wanted: all,
-			changes: []change{placed("spread", false), ofVersion("a", "0.1.0"), upgrading}},
+			changes: []change{placed("spread"), ofVersion("a", "0.1.0"), upgrading}},
 		{name: "growth", members: "a", wanted: "c b a", changes: []change{atA}},
 		{name: "wiped", members: all, wanted: "c b a", changes: []change{atA, wiped("a")}},
 		{name: "another host is removed", members: all, wanted: "d b a", changes: []change{atA, removing("c")}},
@@ -80,7 +77,7 @@ func TestHome(t *testing.T) {
 			sets: "prefer:d"},
 		{name: "a node that is yet to come", members: "b", wanted: "b", changes: []change{atA}},
 		{name: "the user's list", members: all, wanted: "d b c",
-			changes: []change{placed("prefer:a,c", true), removing("a")}},
+			changes: []change{placed("prefer:a,c"), removing("a")}},
 
 		{name: "restored in place", wanted: "c b a", changes: []change{restoring, backupPlaced("prefer:a")}},
 		{name: "restored without one", wanted: all, changes: []change{restoring, backupPlaced("spread")}},
@@ -101,25 +98,6 @@ func TestHome(t *testing.T) {
 	}
 }
 
-func TestLocalAddresses(t *testing.T) {
-	for value := range strings.SplitSeq("redis://localhost|LOCALHOST|localhost:2333|127.0.1.1|::1|http://[::1]:80/|"+
-		"mysql://me:pw@127.0.0.1:3306/bot|host=localhost dbname=bot|Server=localhost;Uid=me|db:1,localhost:2|"+
-		"unix:///tmp/redis|redis+unix://me@/tmp/r|/tmp/mysql.sock|mysql://me@/bot?socket=/tmp/m.sock&a=b|"+
-		"/var/run/postgresql|postgresql+asyncpg://me@/bot|postgres:///bot|mongodb://%2Ftmp%2Fm.sock/bot|"+
-		"redis://:pw@:6379", "|") {
-		if !localAddress.MatchString(value) {
-			t.Errorf("%s isn't taken for a local address", value)
-		}
-	}
-	for value := range strings.SplitSeq("|0.0.0.0|10.127.0.0|redis://localhost.example.com|"+
-		"https://example.com/localhost|sqlite:///bot.db|postgres://me@db/bot|"+
-		"http://[fd00::1]/|wss://web.socket/|/srv/run/x|unix|127.5", "|") {
-		if localAddress.MatchString(value) {
-			t.Errorf("%s is taken for a local address", value)
-		}
-	}
-}
-
 func TestThePlanWarnsOfLocalAddresses(t *testing.T) {
 	inFile := func(f *facts) { f.bot.envFile = envfile.Parse("DB=redis://:hush@localhost\nLOCALHOST=1\n#OLD=::1") }
 	inPM2 := func(f *facts) { f.bot.former.app = &pm2.App{Env: map[string]string{"DB": "far", "Q": "/hush.sock"}} }
@@ -135,9 +113,9 @@ func TestThePlanWarnsOfLocalAddresses(t *testing.T) {
 		{"no such value", "", "a b c", nil, nil},
 		{"one host", "", "a", []change{inFile}, nil},
 		{"one new host", "", "a", []change{inFile, from("old:bot")}, []string{"move it to a"}},
-		{"growth", "a", "b a c", []change{inCluster, placed("prefer:a", true)}, []string{"name only a"}},
-		{"growth without a home", "a", "a b c", []change{inCluster}, []string{"placement=prefer:NODE failback=true"}},
-		{"the home goes", "a b", "b", []change{inCluster, placed("prefer:a", true), removing("a")},
+		{"growth", "a", "b a c", []change{inCluster, placed("prefer:a")}, []string{"name only a"}},
+		{"growth without a home", "a", "a b c", []change{inCluster}, []string{"placement=prefer:NODE"}},
+		{"the home goes", "a b", "b", []change{inCluster, placed("prefer:a"), removing("a")},
 			[]string{"move it to b"}},
 		{"no change", "a b c", "a b c", []change{inFile, inCluster}, nil},
 	} {

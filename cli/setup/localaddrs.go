@@ -3,8 +3,6 @@ package setup
 import (
 	"context"
 	"fmt"
-	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -16,30 +14,7 @@ import (
 
 // This file warns of the bot's variables that point at its own machine. It shows no value, since many have a password.
 
-// localAddress matches a value that has an address on loopback, or a unix socket.
-var localAddress = regexp.MustCompile(`(?i)` + strings.Join([]string{
-	`(^|//|[\s@=,;("'])(localhost|127(\.\d+){3}|\[::1\]|::1)($|[^\w.-])`,
-	`://([^/]*@)?:\d+($|/)`, // a port without a host
-	`(^|\+)unix:`,
-	`(/|%2F)[\w.-]+\.sock($|[^\w.-])`,
-	`(^|=)(/var)?/run/(postgresql|mysqld|redis)`,
-	`^postgres[\w+]*://([^/]*@)?/`, // without a host, PostgreSQL's clients use its socket
-}, "|"))
-
-// localNames returns the names that have a local address. The variables override the file, as they do in the bot.
-func localNames(file envfile.File, variables map[string]string) []string {
-	isLocal := map[string]bool{}
-	entries := file.ByName()
-	for _, name := range file.Names() {
-		isLocal[name] = slices.ContainsFunc(entries[name].Readings, localAddress.MatchString)
-	}
-	for name, value := range variables {
-		isLocal[name] = localAddress.MatchString(value)
-	}
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(isLocal)), func(name string) bool { return !isLocal[name] })
-}
-
-// readLocalNames is localNames for a cluster's .env. It ignores errors, since a warning must not hold up a repair.
+// readLocalNames looks at a cluster's .env. It ignores errors, since a warning must not hold up a repair.
 func readLocalNames(ctx context.Context, client *api.Client) []string {
 	archive, err := client.Files().Get(ctx, dotEnv)
 	if err != nil {
@@ -54,7 +29,7 @@ func readLocalNames(ctx context.Context, client *api.Client) []string {
 			variables[v.Name] = "" // the cluster tells nobody a variable's value
 		}
 	}
-	return localNames(envfile.Parse(textOf(set, dotEnv)), variables)
+	return envfile.LocalNames(envfile.Parse(textOf(set, dotEnv)), variables)
 }
 
 // getsOtherHosts reports whether the run adds a host, or takes away the bot's home.
@@ -66,15 +41,15 @@ func (f *facts) getsOtherHosts() bool {
 func (f *facts) namesLeftBehind() []string {
 	switch {
 	case f.backup != nil && f.isEmpty() && f.losesHome():
-		return localNames(envfile.Parse(textOf(f.backup.files.Set, dotEnv)), nil)
+		return envfile.LocalNames(envfile.Parse(textOf(f.backup.files.Set, dotEnv)), nil)
 	case f.hasServed() && f.getsOtherHosts():
 		return f.cluster.localNames
 	case !f.bringsData(), len(f.wanted()) == 1 && !f.leavesItsHost():
 		return nil
 	case f.bot.former.app != nil:
-		return localNames(f.bot.envFile, f.bot.former.app.Env)
+		return envfile.LocalNames(f.bot.envFile, f.bot.former.app.Env)
 	}
-	return localNames(f.bot.envFile, nil)
+	return envfile.LocalNames(f.bot.envFile, nil)
 }
 
 // leavesItsHost reports whether the machine that has run the bot so far isn't among the wanted ones.
@@ -103,7 +78,7 @@ func (p *planner) warnOfLocalAddresses() {
 func (f *facts) choicesOfOneHost() []string {
 	home := f.plannedHome()
 	if home == nil {
-		return []string{"make its host the bot's home: `botnode config set placement=prefer:NODE failback=true`; " +
+		return []string{"make its host the bot's home: `botnode config set placement=prefer:NODE`; " +
 			"what needs it fails while the bot is away from there"}
 	}
 	host := home.host.String()

@@ -54,8 +54,6 @@ type step struct {
 	binary *binarySource
 	// files is the host whose files a restore takes, or nil for those of the backup.
 	files *hostRemains
-	// setsFailback says that the step which sets the home also turns failback on.
-	setsFailback bool
 }
 
 // problem is something that keeps a plan from being carried out.

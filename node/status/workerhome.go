@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,14 +14,17 @@ import (
 
 // describeHome says where a worker should run. active is its active copy, or the zero value.
 func describeHome(s *fsm.State, b *fsm.Bot, active *fsm.Copy, now time.Time) api.WorkerHome {
-	home := api.WorkerHome{
-		Failback:    b.Config.Failback && s.Allows(fsm.KindReturnWorker),
-		IsReturning: b.Home.IsReturning,
-		Pin:         b.Home.Pin,
-	}
+	home := api.WorkerHome{IsReturning: b.Home.IsReturning, Pin: b.Home.Pin}
 	if placement, _ := fsm.ParsePlacement(b.Config.Placement); len(placement.Prefer) > 0 {
 		home.Nodes = placement.Prefer[0]
 	}
+	isAway := func(node fsm.NodeRef) bool { return !slices.Contains(home.Nodes, node.ID) }
+	if slices.ContainsFunc(b.ServingNodes(), isAway) {
+		for _, id := range home.Nodes {
+			home.Need = cmp.Or(home.Need, protocol.NeedOfHome(b, id))
+		}
+	}
+	home.Failback = b.Config.Failback && s.Allows(fsm.KindReturnWorker) || home.Need != "" && s.ReturnsIfNeeded(b)
 	if home.Failback {
 		home.ReturnWaitMS = protocol.LongestReturnWait(b, now).Milliseconds()
 	}
@@ -61,7 +65,7 @@ func (f *finder) workerHome(w *api.Worker) {
 		f.workerAway(w, homes)
 	case !isUnknown(w.Home.PortNode):
 		f.add("worker_port_moved",
-			fmt.Sprintf("give the bot a home node: `botnode config set placement=prefer:%s failback=true` "+
+			fmt.Sprintf("give the bot a home node: `botnode config set placement=prefer:%s` "+
 				"moves it back, and prefer:%s keeps it where it is", w.Home.PortNode, w.Node),
 			"bot %s has left node %s: its port %d is now open on node %s instead",
 			w.Bot, w.Home.PortNode, w.Home.Port, w.Node)
@@ -73,6 +77,8 @@ func (f *finder) workerAway(w *api.Worker, homes []string) {
 	message := fmt.Sprintf("bot %s runs on node %s, away from its home node %s", w.Bot, w.Node, home)
 	if w.Home.Port != 0 {
 		message += fmt.Sprintf("; its port %d is open only on %s", w.Home.Port, w.Node)
+	} else if w.Home.Need != "" {
+		message += "; " + w.Home.Need
 	}
 	if w.Home.Pin == w.Node {
 		f.note("worker_away", "`botnode takeover` has pinned it there; `botnode takeover --release` ends that",
@@ -86,7 +92,11 @@ func (f *finder) workerAway(w *api.Worker, homes []string) {
 			return
 		}
 	}
-	f.add("worker_away", returnHint(w, homes), "%s", message)
+	if w.Home.Failback || w.Home.Need != "" {
+		f.add("worker_away", returnHint(w, homes), "%s", message)
+	} else {
+		f.note("worker_away", returnHint(w, homes), "%s", message)
+	}
 }
 
 // returnHint says when a worker returns to one of its home nodes.
@@ -100,8 +110,7 @@ func returnHint(w *api.Worker, homes []string) string {
 	case w.Home.Unfit != "":
 		return "it can't return for now: " + w.Home.Unfit
 	case !w.Home.Failback:
-		return "while that node is up, `botnode restart` moves the bot back; with the setting failback " +
-			"it returns by itself"
+		return "once that node is up, the bot returns at its next restart or deploy, such as `botnode restart`"
 	case atHome < 0:
 		return "it returns by itself when that node is up, and can run it"
 	case w.WaitingMS >= protocol.BacklogAfter.Milliseconds():

@@ -33,7 +33,8 @@ func (c *candidate) moves(wall int64) fsm.RecentMoves {
 	return fsm.RecentMoves{To: c.node, At: wall, InARow: c.inARow + 1}
 }
 
-// planReturn begins a worker's fail-back once a preferred node has been able to start it for long enough.
+// planReturn begins a worker's fail-back once a preferred node has been able to start it for long enough. A fail-back
+// is a restart, so it takes the owner's setting or a need.
 func (l *Leader) planReturn(now Time, s *fsm.State, b *fsm.Bot, live map[string]liveNode) {
 	to := s.ReturnTarget(b)
 	if !isLive(live, to) || !live[to.ID].target {
@@ -46,8 +47,12 @@ func (l *Leader) planReturn(now Time, s *fsm.State, b *fsm.Bot, live map[string]
 	if l.hasBacklog(b) {
 		due += longestBacklogWait
 	}
-	if now >= due {
+	switch {
+	case now < due:
+	case b.Config.Failback || NeedOfHome(b, to.ID) != "":
 		l.propose(now, s, "return "+b.Name, &fsm.ReturnWorker{Bot: b.Name, Returns: home.moves(l.Wall)})
+	default:
+		delete(l.returns, b.Name) // look again after another wait, since a need may become known later
 	}
 }
 

@@ -3,7 +3,10 @@
 package scenario
 
 import (
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -64,6 +67,93 @@ func TestWorkerReturnsHomeAndTheClusterFollows(t *testing.T) {
 		}
 		c.lacks(c.OK("mike", "status"), "away from")
 		c.OneSessionEach()
+	})
+}
+
+// clusterWithPlainHome has the settings of `botnode setup`: a home, and no failback.
+func clusterWithPlainHome(t *testing.T, script testworker.Script) *cluster {
+	t.Helper()
+	c := clusterWithWorker(t, script, []string{"--placement", "prefer:robert"})
+	c.OK("joe", "restart") // the worker has started before robert joined
+	c.awaitPlaces("robert", "robert", "robert")
+	return c
+}
+
+// rebootHome has the worker fail over to joe, and returns when robert could run it again.
+func (c *cluster) rebootHome() {
+	c.T.Helper()
+	c.Kill9("robert")
+	c.awaitPlaces("joe", "joe", "joe")
+	c.Restart("robert")
+	c.waitForSupervisors("robert")
+}
+
+func TestWorkerReturnsAtItsNextRestart(t *testing.T) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
+		var newest atomic.Pointer[testworker.Process]
+		var starts atomic.Int32
+		c := clusterWithPlainHome(t, func(p *testworker.Process) {
+			newest.Store(p)
+			starts.Add(1)
+			idleBot(p)
+		})
+		for _, restart := range []func(){
+			func() { c.OK("mike", "restart") },
+			func() { newest.Load().Kill() },
+		} {
+			c.rebootHome()
+			c.nothingMovesFor(45 * time.Second)
+			c.matches("mike", "(?s)away from its home node robert.*returns at its next restart", "status")
+			if p := c.Problem("mike", "worker_away"); p.Code != "" {
+				t.Errorf("a bot that doesn't need its home has the problem: %s", p.Message)
+			}
+			before := starts.Load()
+			restart()
+			c.awaitPlaces("robert", "robert", "robert")
+			c.nothingMovesFor(25 * time.Second)
+			if n := starts.Load() - before; n != 1 {
+				t.Errorf("the return has taken %d starts", n)
+			}
+		}
+		c.OneSessionEach()
+	})
+}
+
+func TestWorkerReturnsByItselfForItsDatabase(t *testing.T) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
+		c := clusterWithPlainHome(t, func(p *testworker.Process) {
+			if _, err := os.Stat(filepath.Join(p.Dir, ".env")); err != nil {
+				_ = os.WriteFile(filepath.Join(p.Dir, ".env"), []byte("DB=redis://:hush@localhost"), 0o600)
+			}
+			idleBot(p)
+		})
+		c.OK("joe", "files", "add", ".env")
+		c.OK("joe", "config", "set", "failback_if_needed=false")
+		c.rebootHome()
+		c.nothingMovesFor(25 * time.Second)
+		c.matches("mike", "(?s)localhost or a unix socket in DB.*at its next restart", "status")
+		if p := c.Problem("mike", "worker_away"); p.Code == "" || strings.Contains(p.Message, "hush") {
+			t.Errorf("the problem is %+v", p)
+		}
+		c.OK("joe", "config", "set", "failback_if_needed=default")
+		c.matches("joe", "returns by itself in up to 10", "status")
+		c.awaitPlaces("robert", "robert", "robert")
+	})
+}
+
+// The cluster forgets a node's files at its death, so the node has to find them again without running the bot.
+func TestWorkerReturnsByItselfForItsFiles(t *testing.T) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
+		c := clusterWithPlainHome(t, idleBot)
+		c.Must(os.WriteFile(filepath.Join(c.Nodes["robert"].Home, "bot.db"), []byte("rows"), 0o600))
+		c.awaitWorker("the file is known", func(*api.Worker) bool {
+			return c.Problem("joe", "worker_state_files").Code != ""
+		})
+		c.rebootHome()
+		c.awaitPlaces("robert", "robert", "robert")
 	})
 }
 

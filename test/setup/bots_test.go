@@ -234,7 +234,6 @@ func (b hosted) upgrade(version string) {
 	for _, m := range b.Servers {
 		b.hasVersion(m, version)
 	}
-	b.comesTo("a") // its return would otherwise count as a disturbance by the other bot
 	b.goesOn()
 }
 
@@ -265,7 +264,6 @@ func (b hosted) isWholeAgain() {
 	b.run(0,
 		"for i in $(seq 120); do botnode status --check >/dev/null && break; sleep 1; done; botnode status --check")
 	b.hasNodes("a", "b", "c")
-	b.comesTo("a")
 	b.goesOn()
 }
 

@@ -54,7 +54,7 @@ func TestKilledAtEachStepOfAFirstRun(t *testing.T) {
 	longForm(t)
 	s := newSite(t, 3).withPythonBot()
 	s.killAtEachStep(s.firstSetup(three + python))
-	s.run(0, "botnode config get | tr -s ' '", "prefer:a", "failback true")
+	s.run(0, "botnode config get | tr -s ' '", "prefer:a", "failback false")
 	s.hasNodes("a", "b", "c")
 	s.counts()
 }

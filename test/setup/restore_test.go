@@ -63,7 +63,6 @@ func TestOneOfThreeHostsHasTheNewestFiles(t *testing.T) {
 	s := newSite(t, 3).withPythonBot().inWALMode()
 	s.run(0, s.firstSetup(three+python))
 	s.counts()
-	s.run(0, "botnode config set failback=false") // or the bot would bring its newest files home
 	first := s.active()
 	s.on(first, "systemctl restart botnode")
 	s.counts()

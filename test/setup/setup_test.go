@@ -113,7 +113,7 @@ func TestGrowReplaceAndShrink(t *testing.T) {
 	s.counts()
 
 	s.run(0, "botnode setup --yes --remove a --remove b", "leave the cluster", "root@d the bot's home, in place of a")
-	s.run(0, "botnode config get | tr -s ' '", "prefer:d", "failback true")
+	s.run(0, "botnode config get | tr -s ' '", "prefer:d", "failback false")
 	s.hasNodes("d")
 	s.counts()
 	s.on(s.Servers[0], "! systemctl is-enabled --quiet botnode")
@@ -205,7 +205,7 @@ func TestRestoreFromS3OntoAnotherMachine(t *testing.T) {
 		"XDG_CONFIG_HOME=~/other AWS_ACCESS_KEY_ID=id AWS_SECRET_ACCESS_KEY="+s3Secret+" AWS_REGION=here "+
 		s.firstSetup("--dry-run --restore --key-file ~/backup.key --backup-s3 "+s3URL+" root@b"+python), "from "+s3URL)
 	s.run(0, "botnode setup --yes root@b --restore", "from "+s3URL, " in "+s3URL+": the newest has", "Make sure that it stays off")
-	s.run(0, "botnode config get | tr -s ' '", "prefer:b", "failback true")
+	s.run(0, "botnode config get | tr -s ' '", "prefer:b", "failback false")
 	s.counts()
 }
 

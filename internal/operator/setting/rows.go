@@ -47,6 +47,11 @@ var Rows = []Row{
 			"move shards and the worker back to their preferred node once it has stayed up for failback_after",
 	},
 	{
+		Key: "failback_if_needed", Type: Switch(), Default: "true", Rules: 13, Effect: Immediately,
+		Description: "even without failback, move the worker back to its home node if it has a port, " +
+			"an address on localhost, or files that only that node has; otherwise it returns at its next restart",
+	},
+	{
 		Key: "failback_after", Type: Duration(0, day), Default: "10s", Effect: Immediately, Field: "failback_after_ms",
 		Description: "how long a preferred node must stay up before the bot moves back to it; " +
 			"doubles if it keeps failing",
