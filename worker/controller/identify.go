@@ -120,8 +120,7 @@ func (c *Copy) setOrigin(startPos uint64, intents discord.Intents, lacksAddon bo
 			cluster = fmt.Sprint(s.ClusterID, " ", s.Generation)
 			origin.Last = b.LastPos
 		}
-		// Without an add-on, the changes of an absence could only reach the cache by calling its listeners.
-		if lacksAddon && c.worker != nil && !c.worker.ReplaysAll() {
+		if c.worker != nil && c.worker.BeginsWithPresent(s, startPos) {
 			origin.GuildsAt = origin.Last
 		}
 	})
@@ -135,7 +134,7 @@ func (c *Copy) setOrigin(startPos uint64, intents discord.Intents, lacksAddon bo
 	c.host.input(func() { c.noteIntents(intents) })
 
 	if !lacksAddon { // only an add-on can keep the listeners from running for old messages
-		origin.History = c.history(guilds, startPos, intents)
+		origin.History = c.history(guilds, origin.GuildsAt, intents)
 	}
 	// The program gets a key with each event: this prefix and the event's position. The prefix keeps the keys of
 	// different clusters and bots apart, and those from before and after a restore.

@@ -42,8 +42,6 @@ type absence struct {
 	component
 	// login is the program's login, and end the end of the bot's last absence.
 	login, end journalPoint
-	// guildsAt is Origin.GuildsAt.
-	guildsAt uint64
 	// freshAt is the time of the last step in which the copy wasn't paused, and isPaused says whether it is now.
 	freshAt  int64
 	isPaused bool
@@ -71,11 +69,25 @@ func (h *Host) replayOf(b *fsm.Bot) string {
 	return cmp.Or(b.Config.WorkerSettings[link.KeyReplay], link.ReplayCurrent)
 }
 
+// BeginsWithPresent reports whether the program gets its guilds as they are at its login, as it would from Discord.
+// Otherwise it gets them as they were at the position from, since listeners may yet run for the changes after that.
+func (c *WorkerCopy) BeginsWithPresent(state *fsm.State, from uint64) bool {
+	consumer := consumerOf(state, c.Ref)
+	mayRerun := c.absence.rerunUpTo > from || slices.ContainsFunc(consumer.Open, func(e fsm.OpenEvent) bool {
+		return e.Deaths > 0 || !c.runsEventsOnce()
+	})
+	// Without an add-on, the changes of an absence could only reach the cache by calling its listeners.
+	return !c.ReplaysAll() && (!c.addons.reportEvents() || (!mayRerun && !isServed(consumer)))
+}
+
+func isServed(c *fsm.Consumer) bool {
+	return slices.ContainsFunc(c.Copies, func(other fsm.Copy) bool { return other.Serves() })
+}
+
 // noteLogin is called at the program's first IDENTIFY.
 func (a *absence) noteLogin(o Origin) {
 	a.login = journalPoint{o.Last, a.host.at}
 	a.end = a.login
-	a.guildsAt = o.GuildsAt
 	a.freshAt = a.login.at.Wall
 	a.host.emit(Measure{a.Ref.Bot})
 }
@@ -99,8 +111,7 @@ func (a *absence) noteTakeover(v *view) {
 func (a *absence) observe(v *view) {
 	if !a.status.hasServed {
 		a.rerunUpTo = a.supervisor.rerunUpTo[a.Ref.Consumer]
-		anotherServes := slices.ContainsFunc(v.consumer.Copies, func(other fsm.Copy) bool { return other.Serves() })
-		a.hasWaitedBeside = a.hasWaitedBeside || (anotherServes && a.cursor.isSet())
+		a.hasWaitedBeside = a.hasWaitedBeside || (isServed(v.consumer) && a.cursor.isSet())
 	}
 	now := journalPoint{v.bot.LastPos, a.host.at}
 	wasPaused := a.isPaused
@@ -149,8 +160,8 @@ func (a *absence) skipIfMissed(v *view, e *fsm.Entry) bool {
 
 // runsLate reports whether an event of an absence runs all the same. An interaction may still be too old for that.
 func (a *absence) runsLate(v *view, e *fsm.Entry) bool {
-	if !a.addons.reportEvents() && lookahead.ChangesGuild(e.Type) { // only a run can bring it into the cache
-		return e.Pos > a.guildsAt
+	if e.Pos <= a.cursor.guildsAt && lookahead.ChangesGuild(e.Type) { // it would undo later changes in the cache
+		return false
 	}
 	if a.isRerun(v, e) || a.cannotWait(e) {
 		return true

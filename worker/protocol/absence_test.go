@@ -286,6 +286,37 @@ func TestMoreCommandsThanTheQueueHoldsDelayNoNewEvent(t *testing.T) {
 	}
 }
 
+// No listener runs for a guild that is joined during an absence, so the program's ready listener has to find it.
+func TestCopyBeginsWithThePresentUnlessOldEventsMayRun(t *testing.T) {
+	for _, tt := range []struct {
+		replay, reruns string
+		wantsPresent   bool
+	}{
+		{link.ReplayCurrent, link.RerunsAuto, true},
+		{link.ReplayNone, link.RerunsAuto, true},
+		{link.ReplayAll, link.RerunsAuto, false},
+		{link.ReplayCurrent, link.RerunsCrash, false},
+	} {
+		settings := withReplay(tt.replay)
+		settings.Reruns = tt.reruns
+		r := newAbsence(settings)
+		first := r.login(link.Message{}, time.Hour)
+		r.say()
+		first.pass(time.Second)
+		r.exit(first.copy)
+		r.run(time.Second)
+		r.commitAll(memberChanges)
+		p := r.login(link.Message{}, 0)
+		p.pass(time.Second)
+		last := r.worker().Read
+		hasPresent := p.copy.cursor.guildsAt == last
+		if hasPresent != tt.wantsPresent || (len(p.received) == 0) != tt.wantsPresent {
+			t.Errorf("%+v: the guilds are those of %d of %d, and %d events follow them",
+				tt, p.copy.cursor.guildsAt, last, len(p.received))
+		}
+	}
+}
+
 func TestWaitingCommandSeesThePresent(t *testing.T) {
 	for change, wantRoles := range map[string]string{
 		memberChanges:             `"roles":["2"]`,
@@ -300,12 +331,11 @@ func TestWaitingCommandSeesThePresent(t *testing.T) {
 		r.run(4 * time.Second)
 		p := r.login(link.Message{}, 0)
 		p.pass(time.Second)
-		last := p.received[len(p.received)-1]
 		if wantRoles == "" && r.ran() != "" {
 			t.Errorf("after %s, %q ran", change, r.ran())
 		}
-		if wantRoles != "" && (r.ran() != "command" || !bytes.Contains(last.Raw, []byte(wantRoles))) {
-			t.Errorf("after %s, %q ran, and the last event is %s", change, r.ran(), last.Raw)
+		if wantRoles != "" && (r.ran() != "command" || !bytes.Contains(p.received[0].Raw, []byte(wantRoles))) {
+			t.Errorf("after %s, %q ran, and the program has got %v", change, r.ran(), p.received)
 		}
 	}
 }

@@ -33,6 +33,8 @@ type cursor struct {
 	// unread has the events after read, until the copy has caught up: see keepUnread.
 	unread []*fsm.Entry
 
+	// guildsAt is Origin.GuildsAt. The library's cache has the effects of the events up to there.
+	guildsAt uint64
 	// read is the position of the last event that the copy was given, or has passed over.
 	read uint64
 	// answersRead is the position up to which the copy was given Discord's answers to requests for members. These
@@ -58,6 +60,7 @@ type Origin struct {
 func (c *cursor) set(o Origin) {
 	c.stage = max(c.stage, awaitingShards)
 	c.read = o.From
+	c.guildsAt = o.GuildsAt
 	c.unread = nil
 	c.answersRead = o.Last
 	c.keyPrefix = o.KeyPrefix

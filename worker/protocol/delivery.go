@@ -134,7 +134,7 @@ func (d *delivery) takeInTurn(v *view, entry *fsm.Entry) bool {
 		return false
 	}
 	if entry.Type == fsm.EventRepair {
-		if stream := d.connections.ofGuild(entry.Guild); stream != nil && stream.withAddon {
+		if stream := d.connections.ofGuild(entry.Guild); stream != nil && stream.takesForCache(entry) {
 			stream.pushRepair(entry)
 		}
 		return true
@@ -147,7 +147,7 @@ func (d *delivery) takeInTurn(v *view, entry *fsm.Entry) bool {
 		stream.pushMuted(entry)
 		return true
 	}
-	if !stream.withAddon && !v.owns(entry.Pos) { // its cache would get the event out of order, or not at all
+	if !stream.takesForCache(entry) && !v.owns(entry.Pos) { // its cache would get the event out of order, or not at all
 		return false
 	}
 	e := &Event{Entry: entry, stream: stream}

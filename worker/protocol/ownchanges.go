@@ -120,8 +120,9 @@ func (o *ownChanges) isBehind(v *view) bool {
 
 func (o *ownChanges) sendAhead(v *view, w *recentWrite) {
 	canHoldEvents := o.cursor.isFollowing() && o.addons.reportEvents()
+	cached := max(o.cursor.read, o.cursor.guildsAt)
 	// A change that the journal has dropped can't be found, and would come after the newer ones.
-	if !canHoldEvents || w.searchedTo == v.bot.LastPos || !v.bot.HasFrom(o.cursor.read+1) {
+	if !canHoldEvents || w.searchedTo == v.bot.LastPos || !v.bot.HasFrom(cached+1) {
 		return
 	}
 	w.searchedTo = v.bot.LastPos
@@ -129,7 +130,7 @@ func (o *ownChanges) sendAhead(v *view, w *recentWrite) {
 	if stream == nil {
 		return
 	}
-	for _, e := range o.waiting.Take(v.bot, o.cursor.read, w.Write, mostSentAhead-stream.ahead.Len()) {
+	for _, e := range o.waiting.Take(v.bot, cached, w.Write, mostSentAhead-stream.ahead.Len()) {
 		if stream.wants(e) {
 			stream.pushAhead(e)
 		}

@@ -98,7 +98,11 @@ func (r *rig) connect(c *WorkerCopy, work time.Duration) *program {
 	from := r.apply(begin).Version
 	r.m.View(func(_ uint64, s *fsm.State) {
 		last := s.Bot(c.Ref.Bot).LastPos
-		c.Begin(Origin{From: from, GuildsAt: last, Last: last, KeyPrefix: "k"})
+		origin := Origin{From: from, GuildsAt: from, Last: last, KeyPrefix: "k"}
+		if c.BeginsWithPresent(s, from) {
+			origin.GuildsAt = last
+		}
+		c.Begin(origin)
 	})
 	_, _ = c.AddStream(r.now, nil, Identify{Shards: 1, Passes: func(*fsm.Entry) bool { return true }})
 	return &program{

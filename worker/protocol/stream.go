@@ -159,10 +159,15 @@ func (s *Stream) repeatChangesUndoneBy(e *fsm.Entry) {
 	}
 }
 
-// pushMuted queues an event for which no listener is called, if the library's cache needs it. Only an add-on can
-// mute an event.
+// takesForCache reports whether an event can update the library's cache without running. That takes an add-on, and a
+// cache that isn't newer than the event.
+func (s *Stream) takesForCache(e *fsm.Entry) bool {
+	return s.withAddon && e.Pos > s.copy.cursor.guildsAt
+}
+
+// pushMuted queues an event for which no listener is called, if the library's cache needs it.
 func (s *Stream) pushMuted(e *fsm.Entry) {
-	if s.withAddon && updatesCache(e) {
+	if s.takesForCache(e) && updatesCache(e) {
 		s.pushEvent(e, modeMute)
 	} else if s.ahead.Reach(e.Pos) { // it has been erased since
 		s.order(orders{Drop: []uint64{e.Pos}})
