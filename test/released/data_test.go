@@ -15,7 +15,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/consensus/store"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
@@ -266,7 +266,7 @@ func restore(t *testing.T, folder string) joe {
 	file, err := os.ReadFile(filepath.Join(folder, "released.backup"))
 	must(t, err)
 	n, ctx := start(t, "", "")
-	_, err = n.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), admin.RestoreOptions{Hold: new(false)})
+	_, err = n.Admin().Backups.RestoreSnapshot(ctx, bytes.NewReader(file), api.RestoreOptions{Hold: new(false)})
 	must(t, err)
 	return n
 }
