@@ -126,7 +126,16 @@ func (w *workerBooks) problemsOfRuns(a arrival) (problems []string) {
 		return nil
 	}
 	sent := w.seemsSent(a)
-	wasThere := func(p presence) bool { return p.meets(sent) && (p.start == run.start || w.r.o.reruns) }
+	wasThere := func(p presence) bool {
+		if !w.r.o.reruns {
+			return p.meets(sent) && p.start == run.start
+		}
+		// Until the cluster gives a lost node's process up, nobody knows which events that has begun.
+		if w.r.mayLoseNode(span{p.to, p.to.Add(time.Nanosecond)}) {
+			p.to = p.to.Add(longPause)
+		}
+		return p.meets(sent)
+	}
 	isOfAbsence := !slices.ContainsFunc(w.presences(a.guild, longPause+pauseError), wasThere)
 	timeline := run.start.Timeline()
 	at := w.r.since(run.began)

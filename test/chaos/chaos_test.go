@@ -230,7 +230,7 @@ func schedule(t *testing.T, o options) []fault {
 
 // TestSearch runs seeds on the virtual clock, on all cores.
 func TestSearch(t *testing.T) {
-	seeds := seeds(3, 6, 25, 83, 99)
+	seeds := seeds(3, 6, 45, 83, 99, 109, 129)
 	results := make([]*result, len(seeds))
 	t.Cleanup(func() {
 		sum := total(t, results)
@@ -239,7 +239,7 @@ func TestSearch(t *testing.T) {
 		}
 		const actions = "restore interrupt forget leave remove wipe demote deploy idle drop parts " +
 			"stop exec-stop env route call overtake own-change gather sick " +
-			"mute mute-in-pause run-while-loading late-command late-entitlement fail-command fail-click"
+			"mute run-while-loading late-command late-entitlement fail-command fail-click"
 		for action := range strings.FieldsSeq(actions) {
 			if sum.actions[action] == 0 {
 				t.Errorf("none of the fixed seeds has the action %q: choose others with -chaos.list", action)

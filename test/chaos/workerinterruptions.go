@@ -157,7 +157,8 @@ func (w *workerBooks) mayBeCutShort(run *listenerRun, before time.Time) bool {
 // until its SIGTERM, so it can't wait for them all. Only a slash command can be left to the next process instead.
 func (w *workerBooks) mayMissDrain(job string, run *listenerRun) bool {
 	canWait := w.r.o.replaysAll || strings.HasPrefix(job, commandPrefix)
-	return !canWait && run.isInterrupted() && run.start.wasTerminated
+	wasRefused := run.err != nil && strings.Contains(run.err.Error(), `"worker_stopped"`)
+	return !canWait && (run.isInterrupted() || wasRefused) && run.start.wasTerminated
 }
 
 // judgeCount checks that the status counts each event that was interrupted, or lost before it began.

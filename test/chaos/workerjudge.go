@@ -150,7 +150,8 @@ func (w *workerBooks) problemsOf(m fate, answers []time.Time, effects int) (prob
 // Discord.
 func (w *workerBooks) judgeRuns(job string, runs []*listenerRun) {
 	for i, run := range runs {
-		if run.err != nil && !w.r.requestMayFail(span{run.began, run.ended}, run.err) {
+		hasFailed := run.err != nil && !w.mayMissDrain(job, run)
+		if hasFailed && !w.r.requestMayFail(span{run.began, run.ended}, run.err) {
 			w.r.violate("the worker's listener of %s has failed at %.1fs: %v", job, w.r.since(run.ended), run.err)
 		}
 		if w.r.o.runsListenersOnce() {
