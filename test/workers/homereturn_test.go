@@ -69,7 +69,9 @@ func TestReturnOfTheHomeRestartsNothing(t *testing.T) {
 		x.OK("mike", "restart", "--now")
 		x.node.awaitWorker("the restart has brought it home", func(w api.Worker) bool { return w.Node == "joe" })
 		x.ping("home")
-		wantNoWorse(t, "starts for a restart", 1, len(x.records("started"))-starts)
+		if n := len(x.records("started")) - starts; n != 1 {
+			t.Errorf("the return has taken %d starts", n)
+		}
 	})
 }
 
