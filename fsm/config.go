@@ -246,6 +246,9 @@ func (c *Configure) apply(s *State) Result {
 		}
 	}
 	partsChange := cfg.WorkerParts != b.Config.WorkerParts
+	if b.Config.Failback && !cfg.Failback && s.hasRules(rulesNeededHome) {
+		b.Home.IsReturning = false // the leader begins the return again if the worker needs its home
+	}
 	b.Config = cfg
 	if partsChange {
 		b.changePartsSetting()

@@ -78,6 +78,16 @@ func TestReturnWithoutFailbackTakesItsRulesAndItsSetting(t *testing.T) {
 	b.wantCode(Old, returnTo(joe))
 }
 
+func TestTurningFailbackOffEndsAReturn(t *testing.T) {
+	b := awayBench(t, homeIsJoe)
+	b.must(returnTo(joe))
+	config := b.bot().Config
+	config.Failback = false
+	b.must(&Configure{Bot: testBot, Rev: b.bot().ConfigRev, Config: config.encode()})
+	b.wantCode(Old, b.quietMoment(1))
+	b.wantStarted("1 active")
+}
+
 func TestEachKindOfRestartEndsAtHome(t *testing.T) {
 	restart := RestartConsumer{ConsumerRef: theWorker, Version: 2}
 	for name, cause := range map[string]func(*bench){

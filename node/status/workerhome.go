@@ -20,7 +20,11 @@ func describeHome(s *fsm.State, b *fsm.Bot, active *fsm.Copy, now time.Time) api
 	}
 	isAway := func(node fsm.NodeRef) bool { return !slices.Contains(home.Nodes, node.ID) }
 	if slices.ContainsFunc(b.ServingNodes(), isAway) {
-		for _, id := range home.Nodes {
+		candidates := home.Nodes
+		if to := s.ReturnTarget(b); !to.None() { // the leader asks about no other node
+			candidates = []string{to.ID}
+		}
+		for _, id := range candidates {
 			home.Need = cmp.Or(home.Need, protocol.NeedOfHome(b, id))
 		}
 	}

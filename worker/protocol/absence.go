@@ -77,11 +77,11 @@ func (c *WorkerCopy) BeginsWithPresent(state *fsm.State, from uint64) bool {
 		return e.Deaths > 0 || !c.runsEventsOnce()
 	})
 	// Without an add-on, the changes of an absence could only reach the cache by calling its listeners.
-	return !c.ReplaysAll() && (!c.addons.reportEvents() || (!mayRerun && !isServed(consumer)))
+	return !c.ReplaysAll() && (!c.addons.reportEvents() || (!mayRerun && !c.absence.anotherServes(consumer)))
 }
 
-func isServed(c *fsm.Consumer) bool {
-	return slices.ContainsFunc(c.Copies, func(other fsm.Copy) bool { return other.Serves() })
+func (a *absence) anotherServes(c *fsm.Consumer) bool {
+	return slices.ContainsFunc(c.Copies, func(other fsm.Copy) bool { return other.ID != a.ID && other.Serves() })
 }
 
 // noteLogin is called at the program's first IDENTIFY.
@@ -111,7 +111,7 @@ func (a *absence) noteTakeover(v *view) {
 func (a *absence) observe(v *view) {
 	if !a.status.hasServed {
 		a.rerunUpTo = a.supervisor.rerunUpTo[a.Ref.Consumer]
-		a.hasWaitedBeside = a.hasWaitedBeside || (isServed(v.consumer) && a.cursor.isSet())
+		a.hasWaitedBeside = a.hasWaitedBeside || (a.anotherServes(v.consumer) && a.cursor.isSet())
 	}
 	now := journalPoint{v.bot.LastPos, a.host.at}
 	wasPaused := a.isPaused

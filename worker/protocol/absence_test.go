@@ -100,7 +100,7 @@ func TestWhichEventsOfAnAbsenceRun(t *testing.T) {
 		want     string
 		deferred []string
 	}{
-		{link.ReplayCurrent, 0, "click form command ENTITLEMENT_CREATE", nil},
+		{link.ReplayCurrent, 0, "click command form ENTITLEMENT_CREATE", nil},
 		{link.ReplayCurrent, 4 * time.Second, "command ENTITLEMENT_CREATE", []string{"command"}},
 		{link.ReplayNone, 0, "", nil},
 		{link.ReplayNone, 4 * time.Second, "", nil},
@@ -337,6 +337,16 @@ func TestWaitingCommandSeesThePresent(t *testing.T) {
 		if wantRoles != "" && (r.ran() != "command" || !bytes.Contains(p.received[0].Raw, []byte(wantRoles))) {
 			t.Errorf("after %s, %q ran, and the program has got %v", change, r.ran(), p.received)
 		}
+	}
+}
+
+func TestInteractionFromJustBeforeTheLoginSeesThePresent(t *testing.T) {
+	r := newAbsence(usual)
+	r.commitAll(strings.Replace(submits, "}}", "},'roles':[]}", 1), memberChanges)
+	p := r.login(link.Message{}, 0)
+	p.pass(100 * ms)
+	if r.ran() != "form" || !bytes.Contains(p.received[0].Raw, []byte(`"roles":["2"]`)) {
+		t.Errorf("%q ran, and the program has got %v", r.ran(), p.received)
 	}
 }
 

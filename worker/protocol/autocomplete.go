@@ -15,7 +15,7 @@ func (d *delivery) sendAutocompletionsAhead(v *view) {
 	if list == nil || !d.pace.isCatchingUp() || v.me.State != fsm.CopyActive || !isReading {
 		return
 	}
-	from := max(d.cursor.read, d.pace.searchedTo)
+	from := max(d.cursor.read, d.cursor.guildsAt, d.pace.searchedTo)
 	d.pace.searchedTo = list.read
 	first := sort.Search(len(list.all), func(i int) bool { return list.all[i].Pos > from })
 	for _, in := range list.all[first:] {

@@ -82,7 +82,7 @@ func (l *lifecycle) followDrain(v *view, more bool) {
 	d := l.drain()
 	d.isLeaving = v.me.Leaving || l.isAskedToStop()
 	if !s.hasBegun {
-		l.beginDrain()
+		l.beginDrain(v)
 	}
 	hasJustBegun := d.now-d.beganAt < youngFor
 	getsNoAnswers := (d.takesNoMore || d.hurried) && !l.copy.lingering.goesOnWaitingForUsers(v)
@@ -101,7 +101,10 @@ func (l *lifecycle) followDrain(v *view, more bool) {
 	timersEndAt := min(l.addons.timersDueAt(), s.timersUntil)
 	otherPartWorks := !d.takesNoMore && l.awaitsOtherPart(v)
 	isTooBusy := s.tooBusySince != 0 && d.now-s.tooBusySince >= youngFor && l.countSurplus() > 0
-	s.waitsLong = timersEndAt-d.now > youngFor || otherPartWorks || isTooBusy
+	// Short timers may follow each other until timersUntil, as those of a progress bar do.
+	timersGoOn := s.firstEndedAt != 0 && d.now-s.firstEndedAt >= youngFor && d.now-timersEndAt < requestGap &&
+		s.timersUntil-d.now > youngFor
+	s.waitsLong = timersEndAt-d.now > youngFor || timersGoOn || otherPartWorks || isTooBusy
 	if more || awaitsEventsUpTo(d.now) || l.events.anyIsDelegated() || !l.host.due(timersEndAt) || otherPartWorks {
 		s.drainedAt = 0
 		s.isOver = d.hasTimedOut()
@@ -110,11 +113,12 @@ func (l *lifecycle) followDrain(v *view, more bool) {
 	}
 }
 
-func (l *lifecycle) beginDrain() {
+func (l *lifecycle) beginDrain(v *view) {
 	l.draining.hasBegun = true
 	l.draining.workingAtFirst = l.events.countWorking()
-	// A copy that has lingered has had its time for timers, and the other two can't serve their users meanwhile.
-	if !l.copy.lingering.hasBegun() && !l.login.isLoggedOut() && !l.copy.trial.isRolledBack {
+	isServed := v.me.DrainLimit == fsm.NoDrainLimit || v.hasActiveCopy()
+	// A copy that has lingered has had its time for timers, and in the other cases nobody serves the users meanwhile.
+	if !l.copy.lingering.hasBegun() && isServed && !l.login.isLoggedOut() && !l.copy.trial.isRolledBack {
 		l.addons.askForTimers(l.host)
 	}
 }

@@ -112,10 +112,11 @@ func TestDrainWaitsForTimers(t *testing.T) {
 		dueIn       func(elapsed time.Duration) time.Duration // nil if the add-on doesn't answer
 		least, most time.Duration
 	}{
-		"none":      {func(Time) Time { return 0 }, 0, 1500 * ms},
-		"no answer": {nil, youngFor, 1500 * ms},
-		"a ticket":  {func(t Time) Time { return max(5*time.Second-t, 0) }, 5*time.Second + requestGap, 5500 * ms},
-		"cooldowns": {func(Time) Time { return longestTimer }, longestTimer + requestGap, 13 * time.Second},
+		"none":           {func(Time) Time { return 0 }, 0, 1500 * ms},
+		"no answer":      {nil, youngFor, 1500 * ms},
+		"a ticket":       {func(t Time) Time { return max(5*time.Second-t, 0) }, 5*time.Second + requestGap, 5500 * ms},
+		"cooldowns":      {func(Time) Time { return longestTimer }, longestTimer + requestGap, 13 * time.Second},
+		"a progress bar": {func(Time) Time { return 500 * ms }, longestTimer + requestGap, 13 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := newServingProgram(0)
@@ -128,7 +129,7 @@ func TestDrainWaitsForTimers(t *testing.T) {
 					return
 				}
 				p.copy.Handle(nil, link.Message{Op: link.OpTimers, DueInMS: tc.dueIn(p.now - asked).Milliseconds()})
-				if p.now-asked == 2*time.Second && !p.copy.life.servesOn() {
+				if p.now-asked == 3*time.Second && !p.copy.life.servesOn() {
 					t.Error("commands wait for a timer")
 				}
 			})

@@ -93,6 +93,9 @@ func (d *delivery) decide(v *view, e *Event) outcome {
 		d.noteWaiting(e)
 		d.host.stepAgain()
 		return eventStaysHeld
+	case e.Type == discord.EventInteractionCreate && d.cursor.read < d.cursor.guildsAt && !d.events.isFull():
+		d.host.stepAgain() // it is older than the library's cache, and release needs the changes in between
+		return eventStaysHeld
 	case d.waitsBehindOwnUser(v, e):
 		return eventStaysHeld
 	case d.begin(v, e):

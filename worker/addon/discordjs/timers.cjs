@@ -75,7 +75,7 @@ function timersDueIn() {
   countTimers();
   for (const { event, dueAt } of begun.values()) {
     // The node decides by itself how long it waits for an open event. A timer that is overdue has yet to run.
-    if (!event?.open && dueAt - now <= LONGEST_TIMER_MS) last = Math.max(last, Math.ceil(dueAt - now), 1);
+    if (!event?.open && Math.abs(dueAt - now) <= LONGEST_TIMER_MS) last = Math.max(last, Math.ceil(dueAt - now), 1);
   }
   return last;
 }
@@ -117,6 +117,21 @@ function note(timer, ms, { file, job, repeats }) {
 }
 
 /**
+ * Wraps the callback of an event's timer, which then counts as pending until its promise has settled.
+ * @param {Function} callback
+ * @returns {(this: Timer, ...args: unknown[]) => void}
+ */
+function countWork(callback) {
+  return function due(...args) {
+    const result = callback.apply(this, args);
+    if (!(result instanceof Promise)) return;
+    const work = { _destroyed: false };
+    begun.set(work, { event: current(), dueAt: performance.now() });
+    result.finally(() => { work._destroyed = true; }); // a rejection stays unhandled, through the new promise
+  };
+}
+
+/**
  * A replacement for one of the functions that set timers. It gets the original function as `set`.
  * @typedef {(set: Function, args: any[], origin: Origin) => unknown} Setter
  */
@@ -126,7 +141,8 @@ function note(timer, ms, { file, job, repeats }) {
  * @type {Setter}
  */
 function setCallback(set, [callback, ...rest], origin) {
-  if (!origin.job || typeof callback !== 'function') return note(set(callback, ...rest), rest[0], origin);
+  if (typeof callback !== 'function') return set(callback, ...rest);
+  if (!origin.job) return note(set(origin.repeats ? callback : countWork(callback), ...rest), rest[0], origin);
   ticks.add(callback);
   const due = (/** @type {unknown[]} */ ...args) => runJob(timer, (late) => {
     const cleared = late && !timer._onTimeout; // the program has cleared the timer during the pause

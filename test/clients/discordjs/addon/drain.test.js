@@ -89,6 +89,19 @@ test('a wait in an autocompletion is no use', async (t) => {
   assert.deepEqual([bot.uses(), bot.works()], [0, false]);
 });
 
+test('a timer is reported until the work of its callback has ended', async (t) => {
+  const bot = await run(t, `
+    const { promise: fired, resolve: fire } = Promise.withResolvers();
+    const closeTicket = () => setTimeout(async () => { fire(); await model; }, 1);
+  `);
+  await bot.say('!closeTicket(); await fired');
+  await bot.node.finished(1);
+  bot.node.order('drain');
+  assert.equal(await bot.dueIn(), 1);
+  await bot.say('!answer()');
+  assert.equal(await bot.dueIn(), 0);
+});
+
 test('a draining process reports the short timers that finished events have left', async (t) => {
   const bot = await run(t, `
     const cache = require('./node_cache/node_modules/cache.js');

@@ -213,6 +213,15 @@ async def close_when_finished():
     bot.loop.call_later(0.01, lambda: kept.append(asyncio.create_task(sleep_in_listener())))
 
 
+async def close_slowly():
+    async def close():
+        await asyncio.sleep(0.001)
+        say("closing")
+        await asyncio.Event().wait()
+
+    bot.loop.call_later(0.01, lambda: kept.append(asyncio.create_task(close())))
+
+
 async def cancel_closing():
     kept.pop().cancel()
 

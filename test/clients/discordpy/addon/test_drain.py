@@ -60,6 +60,14 @@ class Drain(WithBacklog):
                 await self.finish("cancel_closing")
                 self.assertEqual(await self.due_in(), 0)
 
+    async def test_a_timer_is_reported_until_its_work_has_ended(self):
+        await self.finish("close_slowly")
+        await self.prints("closing")
+        self.node.send("drain")
+        self.assertEqual(await self.due_in(), 1)
+        await self.finish("cancel_closing")
+        self.assertEqual(await self.due_in(), 0)
+
 
 if __name__ == "__main__":
     unittest.main(buffer=True)

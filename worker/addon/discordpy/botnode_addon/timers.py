@@ -43,6 +43,8 @@ ended: weakref.WeakSet[Any] = weakref.WeakSet()
 _before_pause: weakref.WeakSet[Any] = weakref.WeakSet()  # the tasks that existed when the last pause began
 # The sleeps and loops that events have begun, each with its event, and with when it ends by time.monotonic.
 _pending: dict[object, tuple[Event | None, float]] = {}
+# The tasks that such a sleep has woken, and that may be at the work for which they have slept.
+_woken: weakref.WeakKeyDictionary[Any, tuple[Event | None, float]] = weakref.WeakKeyDictionary()
 # The places in the source at which the running code, or the code that has started it, has set timers.
 _places: ContextVar[frozenset[object]] = ContextVar("botnode_places", default=frozenset())
 
@@ -146,10 +148,12 @@ def logging_in() -> Iterator[None]:
 async def counted(timer: Awaitable[Any], delay: float = math.inf) -> Any:
     """Awaits a sleep or a loop that an event has begun, and counts it as pending meanwhile."""
     _pending[timer] = (current.get(), time.monotonic() + delay)
+    task = asyncio.current_task()
+    _woken.pop(task, None)
     try:
         return await timer
     finally:
-        del _pending[timer]
+        _woken[task] = _pending.pop(timer)
 
 
 def count() -> int:
@@ -159,7 +163,7 @@ def count() -> int:
 
 def due_in_ms() -> int:
     """Returns how soon the last of the timers that a drain waits for is due, or 0 if there is none."""
-    timers = [*_pending.values()]
+    timers = [*_pending.values(), *(timer for task, timer in _woken.items() if not task.done())]
     for timer in _all_timers():
         # The coroutine may be the library's, as in call_later(5, asyncio.create_task, channel.delete()).
         is_own = _own_code(timer) or any(map(asyncio.iscoroutine, timer._args or ()))
@@ -168,7 +172,7 @@ def due_in_ms() -> int:
     now = time.monotonic()
     # The node decides by itself how long it waits for a running event. A timer that is overdue has yet to run.
     delays = [due - now for event, due in timers if (event is None) or (event.mode != RUN)]
-    return max((max(math.ceil(delay * 1000), 1) for delay in delays if delay <= LONGEST_TIMER), default=0)
+    return max((max(math.ceil(delay * 1000), 1) for delay in delays if abs(delay) <= LONGEST_TIMER), default=0)
 
 
 def own_timers() -> list[Any]:
