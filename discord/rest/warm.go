@@ -22,7 +22,11 @@ func (t *RoundTripper) Warm(ctx context.Context) {
 	if t.closed.Load() || t.off() != nil {
 		return
 	}
-	usedRecently := used > 0 && now-used < int64(warmFor)
+	pause := warmFor
+	if !t.Distance().Measured { // the last request has failed, or is still under way
+		pause = time.Second
+	}
+	usedRecently := used > 0 && now-used < int64(pause)
 	if usedRecently {
 		return
 	}

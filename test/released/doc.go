@@ -1,7 +1,7 @@
 // Package released checks that a new version keeps all that authors and operators rely on. The lists in testdata
-// describe the newest release, and contain those of earlier releases. Nothing in them may go away, but a later version
-// may add to them. api.txt declares the Go API, which apidiff compares with today's. operators.txt has the commands,
-// flags, routes and metrics.
+// describe the newest release, and contain those of earlier releases. A later version may add to them, and removes only
+// what the release's manual doesn't show, with a step in the changelog. api.txt declares the Go API, which apidiff
+// compares with today's. operators.txt has the commands, flags, routes and metrics.
 //
 // Each release also has a folder, named after its commit. It has a data directory and a backup that the release's
 // program wrote, and that every later program must open. From b21134f0 on both have replicated files, and releases of

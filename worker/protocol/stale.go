@@ -65,6 +65,7 @@ func (r *interactionRuns) isStaleForWorker(v *view, e *fsm.Entry) bool {
 // outage, and has had no deferral in time.
 func (r *interactionRuns) hasExpiredByID(v *view, in *Interaction) bool {
 	distance := r.host.interactionsOf(in.Bot).distance
+	distance.Measured = true // until a response tells of Discord's clock, the node's own has to do
 	isExpired := distance.Age(in.ID, time.UnixMilli(r.host.at.Wall)) >= answerWindow
 	return isExpired && !v.bot.Deferral(in.recordName).Outcome.MayHaveBeenAccepted()
 }

@@ -58,7 +58,8 @@ func TestCommandThatHasExpiredInAnOutageIsSkipped(t *testing.T) {
 		"it is old":                    {time.Minute, measured, deferral.Unsent, false},
 		"Discord has refused it":       {0, measured, deferral.Expired, false},
 		"Discord has accepted it":      {time.Minute, measured, deferral.Accepted, true},
-		"the node's clock isn't known": {time.Minute, deferral.Distance{}, deferral.Unsent, true},
+		"the node's clock isn't known": {time.Minute, deferral.Distance{}, deferral.Unsent, false},
+		"it is new by that clock":      {0, deferral.Distance{}, deferral.Unsent, true},
 		"the node's clock is ahead": {
 			time.Minute, deferral.Distance{Measured: true, ClockLead: time.Minute}, deferral.Unsent, true,
 		},
