@@ -20,10 +20,8 @@ import (
 func absenceHarms() []kind {
 	payments := absenceKinds("repeated-payment", payUntilConfirmed, "further payments")
 	payments[0].long = false
-	// A process that hangs hasn't ended, so a node defers its forms, as it does for any slow listener.
-	orphanedForms := absenceKinds("orphaned-form", submitToAnEndedProcess, "forms that are closed, and not stored")
-	orphanedForms[slices.IndexFunc(orphanedForms, func(k kind) bool { return k.standby })].stops = onlyKill
-	return slices.Concat(payments, orphanedForms,
+	return slices.Concat(payments,
+		absenceKinds("orphaned-form", submitToAnEndedProcess, "forms that are closed, and not stored"),
 		absenceKinds("purge", purgeAmidChat, "messages that are deleted against the moderators' will"),
 		absenceKinds("spam-filter", chatWithinTheLimit, "innocent members who are punished"),
 		absenceKinds("counting", goOnCounting, "right numbers that are blamed"),

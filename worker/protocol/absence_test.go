@@ -543,6 +543,26 @@ func TestInterruptedEventRunsAgainOnlyWithReruns(t *testing.T) {
 }
 
 // A deferral would close the form, and its user would lose the text.
+func TestFormIsDeferredOnlyOnceItHasBegun(t *testing.T) {
+	for _, hangs := range []bool{true, false} {
+		r := newAbsence(usual)
+		r.addonConfirms = true
+		p := r.login(link.Message{}, time.Minute)
+		p.pass(time.Second)
+		p.copy.Handle(nil, link.Message{Op: link.OpNoting})
+		p.copy.WroteAnswer(&Interaction{Interaction: deferral.Interaction{User: 5}}, deferral.Modal, "x")
+		r.commitAll(submits)
+		p.pass(100 * ms)
+		if !hangs {
+			p.copy.Handle(nil, link.Message{Op: link.OpBegan, Event: p.ends[0].pos})
+		}
+		p.pass(answerWindow)
+		if isDeferred := r.record("form").Type != 0; isDeferred == hangs || p.confirms != 1 {
+			t.Errorf("hangs: %t; deferred: %t, %d beginnings were asked for", hangs, isDeferred, p.confirms)
+		}
+	}
+}
+
 func TestOnlyTheCopyThatHasOpenedAFormDefersIt(t *testing.T) {
 	for name, login := range logins {
 		for _, hasOpenedIt := range []bool{true, false} {

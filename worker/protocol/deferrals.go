@@ -380,9 +380,8 @@ func (d deferrer) deferAfter(in *Interaction) (limit, least time.Duration, neede
 	// Only a slash command shows its user that it waits. The deferral of a click shows nothing, so its user would click
 	// again. That of a form closes it, and only the process that has opened a form is sure to know it.
 	mayWait := in.Kind == origin.Command || replaysAll(replay) || d.list.defersForClients
-	isOwnForm := runsHere && in.run.copy.interactions.menus.lastWrite(in) > 0
 	switch {
-	case in.Kind == origin.Modal && !isOwnForm && !mayWait:
+	case in.Kind == origin.Modal && !mayWait && (!runsHere || !in.run.copy.worksOnOwnForm(in)):
 		return 0, 0, false
 	case runsHere && in.run.copy.events.anyRunning((*Event).isBacklog):
 		return deferral.After, beatEvery, true // a backlog slows the node too, so defer earlier
@@ -399,6 +398,12 @@ func (d deferrer) deferAfter(in *Interaction) (limit, least time.Duration, neede
 	}
 	// No copy serves.
 	return deferral.After, 0, d.list.defersForClients || (mayWait && replay != link.ReplayNone)
+}
+
+// worksOnOwnForm reports whether the program has opened a form, and has begun it. One that hangs may never do so.
+func (c *WorkerCopy) worksOnOwnForm(in *Interaction) bool {
+	e := c.events.at(in.Pos)
+	return c.interactions.menus.lastWrite(in) > 0 && (e == nil || e.rerun.mayHaveBegun())
 }
 
 // isBacklog reports whether a running event is work from a backlog. An event that waits for a user is not: it may run

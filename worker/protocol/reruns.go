@@ -3,6 +3,7 @@ package protocol
 import (
 	"time"
 
+	"github.com/botnode/botnode/internal/events/origin"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -78,7 +79,9 @@ func (d *delivery) askToConfirm(e *Event, deaths uint32) {
 	// The next events of a backlog wait for this beginning. Without an allowance, a report to the cluster does.
 	isAwaited := e.Again || deaths > 0 || d.pace.isCatchingUp() || !d.rerunPolicy().hasAllowance
 	isNoted := e.stream.link != nil && e.stream.link.notesBegins
-	e.rerun.confirmsAtOnce = isAwaited || !isNoted
+	in := d.interaction(e.Entry)
+	isForm := in != nil && in.Kind == origin.Modal // its deferral waits for the beginning
+	e.rerun.confirmsAtOnce = isAwaited || !isNoted || isForm
 	if e.rerun.confirmsAtOnce {
 		e.stream.order(orders{Confirm: []uint64{e.Pos}})
 	}
