@@ -91,7 +91,7 @@ func newDeployed(t *testing.T, program string, env ...string) *deployed {
 	c := &deployed{cluster: newCluster(t, guilds)}
 	c.Program.Path = program
 	c.Env = append(env, "BOTNODE_WORKER_REPLAY=all") // each note counts, also one that is written in a handover
-	c.PingRate = 20 // the worker gets each ping too
+	c.PingRate = 20                                  // the worker gets each ping too
 	for _, id := range []string{"joe", "mike", "robert"} {
 		home := filepath.Join(c.Dir, id+"-home")
 		must(t, os.Mkdir(home, 0o700))
