@@ -104,7 +104,11 @@ func (b *bed) deleteChannel() {
 	b.emit(discord.EventChannelDelete, g, fmt.Appendf(nil, `{"id":"%d","guild_id":"%d","type":0}`, g+1, g))
 }
 
-func (b *bed) command(id int) {
+// farID is the lowest id of a command. The time in it is far ahead, so that no command has expired by its id.
+const farID = 9000000000000000000
+
+func (b *bed) command(n int64) {
+	id := farID + n
 	raw := fmt.Appendf(nil, `{"id":"%d","application_id":"99","type":2,"token":"t","guild_id":"%d"}`, id, guildID(0))
 	b.emit(discord.EventInteractionCreate, guildID(0), raw)
 }
@@ -273,7 +277,7 @@ func TestStandbyTakesOver(t *testing.T) {
 func TestRepeatedRunSendsTheSame(t *testing.T) {
 	onWorker(t, 1, link.Settings{}, func(t *testing.T, b *bed, c *fakeCopy) {
 		b.command(5)
-		const callback, message = "/interactions/5/t/callback?with_response=true", "/channels/1/messages"
+		const callback, message = toCallback + "?with_response=true", "/channels/1/messages"
 		e := c.gets("run INTERACTION_CREATE")
 		c.wantAnswer(e, "POST", callback, `{"type":4}`, "200")
 		c.wantAnswer(e, "POST", message, `{"nonce":"random"}`, "200")

@@ -12,7 +12,7 @@ import (
 const (
 	toChannel  = "/channels/1/messages"
 	toFollowUp = "/webhooks/99/t"
-	toCallback = "/interactions/5/t/callback"
+	toCallback = "/interactions/9000000000000000005/t/callback"
 )
 
 var creatingRoutes = map[string]string{
@@ -105,13 +105,13 @@ func TestRandomNoncesDoNotDouble(t *testing.T) {
 }
 
 func TestOwnNonceMakesOneMessage(t *testing.T) {
-	const id = 1300000000000000001
+	const id = farID + 1
 	for _, nonce := range []string{"welcome-7", "42", "507f1f77bcf86cd799439011", fmt.Sprint(id)} {
 		onReruns(t, nonce, func(r *rerunBed, interrupt func()) {
-			r.command(id)
+			r.command(id - farID)
 			r.running = r.program.gets("run INTERACTION_CREATE")
 			r.sendEnforced("first", nonce)
-			r.command(id)
+			r.command(id - farID)
 			interrupt()
 			r.running = r.program.gets("run INTERACTION_CREATE", "run INTERACTION_CREATE")
 			r.sendEnforced("second", nonce)

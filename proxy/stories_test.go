@@ -109,14 +109,14 @@ func TestStoryOfAWorkersRun(t *testing.T) {
 
 		b.at -= 3000
 		b.command(4)
-		b.wantStory(4, "[{botnode: worker too_old}]")
+		b.wantStory(farID+4, "[{botnode: worker too_old}]")
 
 		_ = c.addon.Close()
 		wait.Until(t, "the crash", func() bool { return c.s.n.worker().Crashes > 0 })
 		b.command(5)
 		c.kill()
 		c.s.launch()
-		b.wantStory(5, "[{botnode: worker worker_down}]")
+		b.wantStory(farID+5, "[{botnode: worker worker_down}]")
 	})
 }
 
@@ -128,14 +128,14 @@ func TestRequestsFindTheirEvents(t *testing.T) {
 		b.command(3)
 		first, second, third := c.gets("run x"), c.gets("run x"), c.gets("run INTERACTION_CREATE")
 		c.done(third)
-		b.wantStory(3, "1 done")
+		b.wantStory(farID+3, "1 done")
 		c.wantAnswer(first, "POST", sendPath, `{"message_reference":{"message_id":"2"}}`, "200")
-		c.wantAnswer(first, "POST", "/interactions/3/t/callback", `{"type":4}`, "200")
+		c.wantAnswer(first, "POST", "/interactions/9000000000000000003/t/callback", `{"type":4}`, "200")
 		c.wantAnswer(second, "POST", sendPath, `{"message_reference":{"message_id":1}}`, "200")
 		c.done(first, second)
 		b.wantStory(1, "1 done")
 		b.wantStory(2, "1 done | "+sent+" | "+sent)
-		b.wantStory(3, "1 done", "0 late | POST /interactions/{id}/{token}/callback 200 0")
+		b.wantStory(farID+3, "1 done", "0 late | POST /interactions/{id}/{token}/callback 200 0")
 
 		c.late = true
 		c.wantAnswer(first, "POST", sendPath, `{}`, "200")
@@ -151,7 +151,7 @@ func TestStoryOfAnEventThatKills(t *testing.T) {
 		b.command(5)
 		e := c.gets("run INTERACTION_CREATE")
 		for crashes := 1; ; crashes++ {
-			c.wantAnswer(e, "POST", "/interactions/5/t/callback", `{"type":4}`, "20")
+			c.wantAnswer(e, "POST", toCallback, `{"type":4}`, "20")
 			if c = c.crash(); crashes == 3 {
 				break
 			}
@@ -159,7 +159,7 @@ func TestStoryOfAnEventThatKills(t *testing.T) {
 		}
 		// Discord has refused the repeated answers, which is no failure.
 		const tail = " | the worker's process ended: signal: killed | POST /interactions/{id}/{token}/callback "
-		b.wantStory(5, "1 stopped"+tail+"200 0", "2 stopped"+tail+"204 0", "3 dead_letter"+tail+"204 0")
+		b.wantStory(farID+5, "1 stopped"+tail+"200 0", "2 stopped"+tail+"204 0", "3 dead_letter"+tail+"204 0")
 	})
 }
 

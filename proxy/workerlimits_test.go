@@ -80,7 +80,7 @@ func TestWorkersFirstAnswerTimesOut(t *testing.T) {
 		b.command(5)
 		e := c.gets("run INTERACTION_CREATE")
 		began := time.Now()
-		c.wantAnswer(e, "POST", "/interactions/5/t/callback", `{"type":4}`, "discord_timeout")
+		c.wantAnswer(e, "POST", toCallback, `{"type":4}`, "discord_timeout")
 		if took := time.Since(began).Round(time.Second); took != 10*time.Second {
 			t.Errorf("after %v", took)
 		}

@@ -145,8 +145,8 @@ func TestALaterRunReadsTheFileOnlyBeforeAFirstStart(t *testing.T) {
 		served      bool
 		runs, steps string
 	}{
-		{true, "", "backup verify"}, {false, "x", "token pm2 home:a deploy backup verify"},
-		{false, "x", "token pm2 home:a deploy backup verify"}, {true, "x", "backup verify"},
+		{true, "", "backup verify"}, {false, "x", "token pm2 deploy backup verify"},
+		{false, "x", "token pm2 deploy backup verify"}, {true, "x", "backup verify"},
 	} {
 		f.cluster.served = tt.served
 		_, err := r.lookAtFormer(t.Context(), f)

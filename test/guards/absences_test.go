@@ -70,8 +70,8 @@ func absenceGuards() []guard {
 		{
 			name: "absences/form", protects: "Only the process that has opened a form has it deferred.",
 			file: "worker/protocol/deferrals.go",
-			cut:  "in.Kind == origin.Modal && !isOwnForm && !mayWait",
-			with: "in.Kind == origin.Modal && !isOwnForm && false",
+			cut:  "c.interactions.menus.lastWrite(in) > 0 && (e == nil",
+			with: "(e == nil",
 			test: "TestOnlyTheCopyThatHasOpenedAFormDefersIt",
 		},
 		{
