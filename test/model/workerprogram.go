@@ -131,11 +131,19 @@ func (p *program) identify() {
 			return
 		}
 		p.loginAt = h.s.now
-		h.view(func(_ *fsm.State, b *fsm.Bot) { p.loginPos = b.LastPos })
+		origin := protocol.Origin{From: r.Version, GuildsAt: r.Version, KeyPrefix: "k"}
+		h.view(func(s *fsm.State, b *fsm.Bot) {
+			p.loginPos = b.LastPos
+			origin.Last = b.LastPos
+			if c.BeginsWithPresent(s, r.Version) {
+				origin.GuildsAt = b.LastPos
+			}
+			h.s.workers.excuseDepartures(s, b)
+		})
 		if h.s.knobs.Absences { // some are muted as being about an earlier connection, without a protocol.Missed
 			h.s.workers.excuseVoiceEvents(h)
 		}
-		c.Begin(protocol.Origin{From: r.Version, Last: p.loginPos, KeyPrefix: "k"})
+		c.Begin(origin)
 		if p.stream, err = c.AddStream(h.local(), p, protocol.Identify{Shards: 1, Passes: isForWorker}); err == nil {
 			p.getReady()
 		}

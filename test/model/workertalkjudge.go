@@ -200,6 +200,18 @@ func (w *workerJudge) excuseVoiceEvents(h *workerHost) {
 	})
 }
 
+// excuseDepartures is called at a login. If no copy serves, the bot's departures so far are an earlier program's.
+func (w *workerJudge) excuseDepartures(s *fsm.State, b *fsm.Bot) {
+	if _, isServed := b.PeekConsumer(fsm.WorkerConsumer).Active(); isServed {
+		return
+	}
+	for e := range b.RetainedFrom(b.RetainedFirst()) {
+		if e.Type == discord.EventVoiceStateUpdate && !hasChannel(e.Raw) {
+			w.handled[eventKey{s.Generation, e.Pos}] = true
+		}
+	}
+}
+
 // judgeVoice checks that the end of a program doesn't take another program out of its voice channel (W11).
 func (w *workerJudge) judgeVoice(h *workerHost, d []byte) {
 	for _, p := range w.programs {
