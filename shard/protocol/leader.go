@@ -241,7 +241,7 @@ func (l *Leader) Plan(now Time, s *fsm.State) []LeaderAction {
 		l.planCopies(now, s, b, live)
 		l.planExecs(now, s, b, live)
 		l.planReturn(now, s, b, live)
-		l.planLeadership(now, s, b)
+		l.planLeadership(now, s, b, live)
 		l.planSweep(now, s, b)
 	}
 	return l.out

@@ -65,7 +65,7 @@ func (f *following) preferWorker(where fsm.Placement) fsm.Placement {
 
 // planLeadership announces a transfer of the leadership to the worker's node. The caller transfers it when that
 // command has committed.
-func (l *Leader) planLeadership(now Time, s *fsm.State, b *fsm.Bot) {
+func (l *Leader) planLeadership(now Time, s *fsm.State, b *fsm.Bot, live map[string]liveNode) {
 	to := &l.following.forLeadership
 	if l.following.settledOn.None() || to.node == l.Self || s.Leadership.PinnedTerm == l.Term {
 		return
@@ -79,6 +79,14 @@ func (l *Leader) planLeadership(now Time, s *fsm.State, b *fsm.Bot) {
 	}
 	// A node with a slow disk would lead slowly, and needs seconds for an election, in which it stops acting.
 	if len(l.slowDisks.nodes) > 0 {
+		return
+	}
+	// Without a silent node's report on the rate limits, a new leader would hold requests back for over a second.
+	isSilent := func(id string) bool {
+		n, _ := s.Node(id)
+		return n.Up && live[id].ref.None()
+	}
+	if slices.ContainsFunc(s.Nodes(), isSilent) {
 		return
 	}
 	// The next leader wouldn't know of this one's moves, nor of the failures that it has seen.

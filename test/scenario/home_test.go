@@ -224,6 +224,21 @@ func TestOperatorsOrdersWinOverTheWorker(t *testing.T) {
 	})
 }
 
+func TestLeadershipStaysWhileANodeIsSilent(t *testing.T) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
+		c := clusterWithPlainHome(t, idleBot)
+		heal := c.Break([]string{"mike"}, []string{"joe", "robert"}, memnet.Link{Cut: true})
+		c.idleFor(5 * time.Second)
+		c.OK("robert", "config", "set", "placement=prefer:joe")
+		c.awaitPlaces("joe", "joe", "robert")
+		c.idleFor(10 * time.Second)
+		c.awaitPlaces("joe", "joe", "robert")
+		heal()
+		c.awaitPlaces("joe", "joe", "joe")
+	})
+}
+
 func TestLeadershipFollowsNoSlowLine(t *testing.T) {
 	t.Parallel()
 	simtest.Run(t, func(t *testing.T) {
