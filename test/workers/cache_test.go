@@ -99,7 +99,7 @@ func testCaches(t *testing.T, read func(*testing.T) guildData) {
 				x.wantModeratorsRoles()
 				x.loseNode()
 				x.compare("after a lost node", "running", "restarted")
-				x.discord.play(x.data.later, nil)
+				x.discord.play(writtenNow(x.data.later), nil)
 				x.compare("after later events", "running", "restarted")
 			})
 		}

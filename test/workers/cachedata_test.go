@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -87,6 +88,22 @@ func (data *guildData) moveToNow() {
 			}
 		}
 	}
+}
+
+// writtenNow gives the new messages ids of this moment. With older ones they would be from the bot's last absence.
+func writtenNow(events []richguilds.Event) []richguilds.Event {
+	events = slices.Clone(events)
+	for i := range events {
+		if events[i].Type != discord.EventMessageCreate {
+			continue
+		}
+		old := textAt(events[i].Data, "id")
+		id := idAt(time.Now().Add(time.Duration(i) * time.Millisecond))
+		for j := range events {
+			events[j].Data = []byte(strings.ReplaceAll(string(events[j].Data), old, id))
+		}
+	}
+	return events
 }
 
 // dumpCommand returns the command /dump, in a direct message, where it changes no guild in a cache.

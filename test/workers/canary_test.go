@@ -120,7 +120,7 @@ func TestCanary(t *testing.T) {
 	b := newSpreadBot(t, []string{"node", "shards.js"}, "manager", total, total,
 		fmt.Sprint("--worker-canary=", canaryTime()))
 	messages := b.messages()
-	b.commands(perSecond, "work")
+	commands := b.commands(perSecond, "work")
 	for _, c := range canaryCases {
 		if !isChosen(c.name) || (testing.Short() && !c.isShort) {
 			continue
@@ -134,5 +134,6 @@ func TestCanary(t *testing.T) {
 		t.Logf("FIGURE %s: %d deploys have ended as they should, after %v, at most %v",
 			c.name, len(took), goal.Median(took), slices.Max(took))
 	}
+	commands.stop()
 	b.finishAfterAbsences(messages)
 }

@@ -70,7 +70,7 @@ func TestReleaseThatNeverLogsInLosesNoCommand(t *testing.T) {
 	p.setVersion(version)
 	command := p.begin("joe", "deploy")
 	code := p.exitCode(command)
-	p.Wants(version, code, exitStart, command.Log(), "users are waiting", "at the gate "+version)
+	p.Wants(version, code, exitStart, command.Log(), "slash commands wait", "at the gate "+version)
 	l.served(0)
 	l.finish()
 	p.noDeadLetters()
