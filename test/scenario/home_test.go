@@ -231,9 +231,12 @@ func TestLeadershipStaysWhileANodeIsSilent(t *testing.T) {
 		heal := c.Break([]string{"mike"}, []string{"joe", "robert"}, memnet.Link{Cut: true})
 		c.idleFor(5 * time.Second)
 		c.OK("robert", "config", "set", "placement=prefer:joe")
-		c.awaitPlaces("joe", "joe", "robert")
-		c.idleFor(10 * time.Second)
-		c.awaitPlaces("joe", "joe", "robert")
+		c.idleFor(20 * time.Second)
+		st, err := c.StatusAt("joe")
+		c.Must(err)
+		if worker := st.Bots[0].Worker.Node; worker != "joe" || st.Leader.ID != "robert" {
+			t.Errorf("the worker is on %s, and %s leads", worker, st.Leader.ID)
+		}
 		heal()
 		c.awaitPlaces("joe", "joe", "joe")
 	})
