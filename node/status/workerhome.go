@@ -113,8 +113,10 @@ func returnHint(w *api.Worker, homes []string) string {
 		return "it can't start on " + w.Copies[atHome].Node + " for now: " + w.Copies[atHome].ObstacleWhy
 	case w.Home.Unfit != "":
 		return "it can't return for now: " + w.Home.Unfit
+	case !w.Home.Failback && atHome < 0:
+		return "once that node is up, the bot returns at its next restart or deploy"
 	case !w.Home.Failback:
-		return "once that node is up, the bot returns at its next restart or deploy, such as `botnode restart`"
+		return "that node is up, and the bot returns at its next restart or deploy; `botnode restart` moves it back now"
 	case atHome < 0:
 		return "it returns by itself when that node is up, and can run it"
 	case w.WaitingMS >= protocol.BacklogAfter.Milliseconds():

@@ -101,7 +101,7 @@ var skipWords = map[story.Reason]string{
 	story.TooOld:     "the event was too old",
 	story.WorkerDown: "the event had expired by the time the worker was back",
 	story.BotStopped: "the bot was stopped, so the user got the notice",
-	story.Away:       "nobody visibly waited for it, and it would have come late",
+	story.Away:       "only slash commands wait for a restart",
 	story.Undone:     "a later event had undone it, as when a channel is deleted or a member leaves",
 	story.Replaced:   "the same thing had changed again by the event's turn",
 	story.NewerChat:  "its author had written newer chat, and the bot has a moderator's permissions there",

@@ -221,8 +221,7 @@ func (env *environment) skip(f *facts) (api.Verdict, bool) {
 			return v, true
 		}
 		if noWorker {
-			return workerDown.say("after `botnode config set standby=true`, a spare process takes over at once",
-				"the worker was down or restarting, and came back too late to answer"), true
+			return workerDown.say("", "the worker was down or restarting, and came back too late to answer"), true
 		}
 		return tooOld.say("`botnode status` shows whether the handlers keep up",
 			"the event expired while it was queued, so %s didn't run", list(handlers, f.handlerNameOrAny)), true

@@ -39,7 +39,7 @@ func localNames(b *fsm.Bot) []string {
 	var entries envfile.File
 	for f := range b.Files.Set.All() {
 		if path.Base(f.Path) == fsm.DotEnv { // a member of a workspace may have its own
-			own, _ := envfile.Decode(f.Contents.Reader()) // a reader of memory can't fail
+			own, _ := envfile.Decode(f.Reader()) // a reader of memory can't fail
 			entries = append(entries, own...)
 		}
 	}

@@ -172,11 +172,6 @@ func (r *run) lateAnswers(s span, settled time.Time) map[string]lateness {
 	return all
 }
 
-// wasSick reports whether a machine was sick in a span of time, so that the worker may have been paused.
-func (r *run) wasSick(s span) bool {
-	return slices.ContainsFunc(r.sickTimes, func(x sickTime) bool { return s.meets(span{x.before.at, x.healed.at}) })
-}
-
 // runsWorker reports whether a node has a process of the worker.
 func (r *run) runsWorker(n *node) bool {
 	w := r.worker

@@ -77,7 +77,7 @@ func absenceGuards() []guard {
 		{
 			name: "absences/at-once", protects: "New events don't wait for the program to load.",
 			file: "worker/protocol/startup.go",
-			cut:  "!(l.isLoading() && l.copy.ReplaysAll())",
+			cut:  "(!l.isLoading() || !l.copy.ReplaysAll())",
 			with: "!l.isLoading()",
 			test: "TestOnlySlashCommandsWaitForTheLoading",
 		},

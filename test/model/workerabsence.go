@@ -95,7 +95,8 @@ func (w *workerJudge) judgeMissed(p *program, e *fsm.Entry) {
 	isCommand := x != nil && x.asks != askClick
 	// An event without an id is taken to be as old as the message before it.
 	mayLookOlder := e.Type == discord.EventVoiceStateUpdate && !w.s.knobs.Calm
-	if !w.s.knobs.Absences || isCommand || !(isBeforeLogin || isBeforeTakeover || isOfLongPause || mayLookOlder) {
+	isOfAbsence := isBeforeLogin || isBeforeTakeover || isOfLongPause || mayLookOlder
+	if !w.s.knobs.Absences || isCommand || !isOfAbsence {
 		w.s.fail("W21", "copy %d mutes event %d of %v: %+v, %+v", p.copy.ID, e.Pos, sent, p.absenceNotes, l.pauseNotes)
 	}
 	w.s.stats.Muted++

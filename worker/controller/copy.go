@@ -64,6 +64,8 @@ type Copy struct {
 	haltedAt time.Time
 	addedAt  time.Time
 	usage    link.Usage // zero until the supervisor has measured the copy
+	// hasMissedEvents means that the log has told of the copy's absence.
+	hasMissedEvents bool
 	// shardsTold is Usage.ShardsTold.
 	shardsTold int
 }

@@ -4,8 +4,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/diagnostics/botlog"
 	"github.com/botnode/botnode/internal/diagnostics/story"
 	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/internal/events/origin"
@@ -62,6 +64,11 @@ func (c *Copy) noteMissed(a protocol.Missed) {
 	reason := story.Away
 	if a.IsUndone {
 		reason = story.Undone
+	}
+	if a.IsCounted && !c.hasMissedEvents {
+		c.hasMissedEvents = true
+		c.keep(botlog.Line{Kind: api.LogWarning, Text: "events that came while the bot was away call no listener; " +
+			"`botnode worker status` counts them, and `botnode why` lists them"})
 	}
 	c.runs.recordSkip(a.Entry, reason)
 	c.listSkipped(a.Entry, skippedByReplay)

@@ -9,6 +9,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/events/deferral"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 	"github.com/botnode/botnode/internal/events/origin"
 	"github.com/botnode/botnode/worker/link"
 	"github.com/botnode/botnode/worker/lookahead"
@@ -151,9 +152,14 @@ func (a *absence) skipIfMissed(v *view, e *fsm.Entry) bool {
 	isMissed := a.has(e) && !a.runsLate(v, e)
 	isUndone := !a.copy.ReplaysAll() && a.copy.delivery.passed.HasUndone(e)
 	if isMissed || isUndone {
-		a.count++
+		// The bot's own messages include the "thinking" of each command that waits.
+		author := discord.Snowflake(jsonscan.ID(jsonscan.Get(jsonscan.Get(e.Raw, "author"), "id")))
+		isCounted := author == 0 || author != a.supervisor.botUser
+		if isCounted {
+			a.count++
+		}
 		a.reports.progressChanged = true
-		a.host.emit(Missed{Copy: a.ID, Entry: e, IsUndone: !isMissed})
+		a.host.emit(Missed{Copy: a.ID, Entry: e, IsUndone: !isMissed, IsCounted: isCounted})
 	}
 	return isMissed || isUndone
 }

@@ -126,6 +126,15 @@ func TestWhichEventsOfAnAbsenceRun(t *testing.T) {
 	}
 }
 
+func TestBotsOwnMessagesAreNotCountedAsMissed(t *testing.T) {
+	r := newAbsence(usual)
+	r.commitAll("MESSAGE_CREATE 'author':{'id':'7'}", "MESSAGE_CREATE 'author':{'id':'5'}")
+	r.login(link.Message{}, 0).pass(time.Second)
+	if r.ran() != "" || r.missed() != 1 {
+		t.Errorf("%q ran, and %d events are counted", r.ran(), r.missed())
+	}
+}
+
 func TestThinkingIsPrivateWhateverTheCommandHasAnswered(t *testing.T) {
 	r := newAbsence(usual)
 	r.commitAll(slashCommand("command", 5))

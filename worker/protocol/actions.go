@@ -142,6 +142,8 @@ type (
 		Copy     uint64
 		Entry    *fsm.Entry
 		IsUndone bool
+		// IsCounted is false for the bot's own messages.
+		IsCounted bool
 	}
 	// Unanswered says that a canary fails because it hasn't answered a command. That belongs in the list of errors.
 	Unanswered struct {

@@ -78,7 +78,7 @@ func (l *lifecycle) checkStartup(v *view) {
 		return
 	}
 	// A program that still loads gets new events, as under a plain supervisor, unless all events wait in order.
-	takesEvents := l.cursor.isFollowing() && !(l.isLoading() && l.copy.ReplaysAll())
+	takesEvents := l.cursor.isFollowing() && (!l.isLoading() || !l.copy.ReplaysAll())
 	// A copy that replaces an active one first has to catch up with the events, so that the takeover causes no pause.
 	mayTakeOver := !v.hasActiveCopy() || l.hasCaughtUp()
 	if l.status.state == fsm.CopyStarting && takesEvents && mayTakeOver {
