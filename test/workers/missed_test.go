@@ -25,6 +25,7 @@ func TestPlannedRestartMissesLittleMoreThanAPlainOne(t *testing.T) {
 		plain := newBotRun(t, kind{name: "missed"}, command, byDeploy, false)
 		worker := &botRun{site: newSite(t, 4), how: byDeploy}
 		worker.startNodes(setup{command: command})
+		worker.await("ready", 1)
 		worker.awaitNextLogin()
 		wait.For(t, "the cluster is well", worker.node.well)
 		worker.ping("first")
