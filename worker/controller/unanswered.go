@@ -65,7 +65,7 @@ func (c *Copy) noteMissed(a protocol.Missed) {
 	if a.IsUndone {
 		reason = story.Undone
 	}
-	if a.IsCounted && !c.hasMissedEvents {
+	if a.IsCounted && !a.IsUndone && !c.hasMissedEvents {
 		c.hasMissedEvents = true
 		c.keep(botlog.Line{Kind: api.LogWarning, Text: "events that came while the bot was away call no listener; " +
 			"`botnode worker status` counts them, and `botnode why` lists them"})

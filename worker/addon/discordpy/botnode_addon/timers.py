@@ -43,8 +43,8 @@ ended: weakref.WeakSet[Any] = weakref.WeakSet()
 _before_pause: weakref.WeakSet[Any] = weakref.WeakSet()  # the tasks that existed when the last pause began
 # The sleeps and loops that events have begun, each with its event, and with when it ends by time.monotonic.
 _pending: dict[object, tuple[Event | None, float]] = {}
-# The tasks that such a sleep has woken, and that may be at the work for which they have slept.
-_woken: weakref.WeakKeyDictionary[Any, tuple[Event | None, float]] = weakref.WeakKeyDictionary()
+# When such a sleep has woken a task of a finished event. The task may be at the work for which it has slept.
+_woken: weakref.WeakKeyDictionary[Any, float] = weakref.WeakKeyDictionary()
 # The places in the source at which the running code, or the code that has started it, has set timers.
 _places: ContextVar[frozenset[object]] = ContextVar("botnode_places", default=frozenset())
 
@@ -148,12 +148,14 @@ def logging_in() -> Iterator[None]:
 async def counted(timer: Awaitable[Any], delay: float = math.inf) -> Any:
     """Awaits a sleep or a loop that an event has begun, and counts it as pending meanwhile."""
     _pending[timer] = (current.get(), time.monotonic() + delay)
-    task = asyncio.current_task()
-    _woken.pop(task, None)
+    if task := asyncio.current_task():
+        _woken.pop(task, None)
     try:
         return await timer
     finally:
-        _woken[task] = _pending.pop(timer)
+        event, due = _pending.pop(timer)
+        if task and ((event is None) or (event.mode != RUN)):
+            _woken[task] = due
 
 
 def count() -> int:
@@ -163,7 +165,7 @@ def count() -> int:
 
 def due_in_ms() -> int:
     """Returns how soon the last of the timers that a drain waits for is due, or 0 if there is none."""
-    timers = [*_pending.values(), *(timer for task, timer in _woken.items() if not task.done())]
+    timers = [*_pending.values(), *((None, due) for task, due in _woken.items() if not task.done())]
     for timer in _all_timers():
         # The coroutine may be the library's, as in call_later(5, asyncio.create_task, channel.delete()).
         is_own = _own_code(timer) or any(map(asyncio.iscoroutine, timer._args or ()))
