@@ -104,15 +104,14 @@ func renamed(value any, t reflect.Type) (lost, unset string) {
 	return lost, unset
 }
 
-var (
-	unmarshaler = reflect.TypeFor[json.Unmarshaler]()
-	marshaler   = reflect.TypeFor[json.Marshaler]()
-)
+var jsonMethods = []reflect.Type{
+	reflect.TypeFor[jsonv2.Marshaler](), reflect.TypeFor[jsonv2.MarshalerTo](),
+	reflect.TypeFor[jsonv2.Unmarshaler](), reflect.TypeFor[jsonv2.UnmarshalerFrom](),
+}
 
 // hasOwnEncoding reports whether a type has methods for JSON, so that its fields don't describe its encoding.
 func hasOwnEncoding(t reflect.Type) bool {
-	p := reflect.PointerTo(t)
-	return p.Implements(unmarshaler) || p.Implements(marshaler)
+	return slices.ContainsFunc(jsonMethods, reflect.PointerTo(t).Implements)
 }
 
 // renamedField is renamed for a struct.
@@ -199,7 +198,7 @@ func CheckType(t reflect.Type) error {
 		t = t.Elem()
 	}
 	p := reflect.PointerTo(t)
-	if t.Kind() != reflect.Struct || t.NumField() == 0 || p.Implements(marshaler) || p.Implements(textMarshaler) {
+	if t.Kind() != reflect.Struct || t.NumField() == 0 || slices.ContainsFunc(marshalers, p.Implements) {
 		return nil
 	}
 	if slices.ContainsFunc(reflect.VisibleFields(t), reflect.StructField.IsExported) {
@@ -208,4 +207,7 @@ func CheckType(t reflect.Type) error {
 	return fmt.Errorf("%v has no exported fields, so nothing would be stored: capitalize the field names", t)
 }
 
-var textMarshaler = reflect.TypeFor[encoding.TextMarshaler]()
+var marshalers = []reflect.Type{
+	reflect.TypeFor[jsonv2.Marshaler](), reflect.TypeFor[jsonv2.MarshalerTo](),
+	reflect.TypeFor[encoding.TextMarshaler](), reflect.TypeFor[encoding.TextAppender](),
+}

@@ -1,10 +1,9 @@
 package stored
 
 import (
+	"encoding/json"
+	jsonv2 "encoding/json/v2"
 	"reflect"
-	"slices"
-	"strings"
-	"sync"
 
 	"github.com/tidwall/gjson"
 )
@@ -12,20 +11,25 @@ import (
 // KeepUnknown returns encoded, which is a value of type t, with those top-level fields of old that t doesn't have.
 // Another version of the program has written them, and may run again.
 //
-// It returns encoded as it is unless both are objects, and t is a struct without an encoding of its own, or a pointer
-// to one. A map has all fields anyway, and only the author knows which fields a type's own encoding leaves out.
+// It returns encoded as it is unless both are objects, and t has no encoding of its own: only the author knows which
+// fields that leaves out.
 func KeepUnknown(t reflect.Type, old, encoded []byte) []byte {
-	known, isPlainStruct := knownNames(t)
-	if !isPlainStruct || encoded[0] != '{' {
+	for t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if t.Kind() != reflect.Struct || encoded[0] != '{' || hasOwnEncoding(t) {
 		return encoded
 	}
 	object := gjson.ParseBytes(old)
 	if !object.IsObject() {
 		return encoded
 	}
+	written := map[string]bool{}
+	for name := range gjson.ParseBytes(encoded).ForEach {
+		written[name.Str] = true
+	}
 	for name, value := range object.ForEach {
-		// encoding/json ignores the case of a name when it decodes.
-		if slices.ContainsFunc(known, func(k string) bool { return strings.EqualFold(k, name.Str) }) {
+		if written[name.Str] || !lacksField(t, name.Raw) {
 			continue
 		}
 		encoded = encoded[:len(encoded)-1]
@@ -37,23 +41,11 @@ func KeepUnknown(t reflect.Type, old, encoded []byte) []byte {
 	return encoded
 }
 
-// namesByType has the results of knownNames for plain structs, as []string by reflect.Type.
-var namesByType sync.Map
-
-// knownNames returns the names that the fields of a struct have in JSON.
-func knownNames(t reflect.Type) (names []string, isPlainStruct bool) {
-	for t.Kind() == reflect.Pointer {
-		t = t.Elem()
-	}
-	if cached, found := namesByType.Load(t); found {
-		return cached.([]string), true
-	}
-	if t.Kind() != reflect.Struct || hasOwnEncoding(t) {
-		return nil, false
-	}
-	for _, f := range fieldsOf(t) {
-		names = append(names, f.name)
-	}
-	namesByType.Store(t, names)
-	return names, true
+// lacksField reports whether a struct has no place for a name, which is quoted. It asks the decoder, whose rules for
+// names change between versions of Go.
+func lacksField(t reflect.Type, quotedName string) bool {
+	object := []byte("{" + quotedName + ":null}")
+	into := reflect.New(t).Interface()
+	isRejected := jsonv2.Unmarshal(object, into, json.DefaultOptionsV1(), jsonv2.RejectUnknownMembers(true)) != nil
+	return isRejected && json.Unmarshal(object, into) == nil
 }
