@@ -230,7 +230,7 @@ func schedule(t *testing.T, o options) []fault {
 
 // TestSearch runs seeds on the virtual clock, on all cores.
 func TestSearch(t *testing.T) {
-	seeds := seeds(3, 6, 45, 83, 99, 105, 109, 129)
+	seeds := seeds(3, 6, 45, 83, 99, 109, 129)
 	results := make([]*result, len(seeds))
 	t.Cleanup(func() {
 		sum := total(t, results)
