@@ -219,15 +219,16 @@ func TestOnlySlashCommandsWaitForTheLoading(t *testing.T) {
 	}
 }
 
-func TestWithoutAnAddonOnlySlashCommandsWaitForTheWarmup(t *testing.T) {
+func TestWithoutAnAddonOnlyOldCommandsWaitForTheWarmup(t *testing.T) {
 	r := newAbsence(usual)
 	r.Warmup = 2 * time.Second
+	r.commitAll(slashCommand("old", 5))
 	p := r.loginWithoutAddon()
-	r.commitAll(slashCommand("command", 5), memberChats)
+	r.commitAll(slashCommand("new", 6), memberChats)
 	p.pass(time.Second)
 	early := r.ran()
 	p.pass(2 * time.Second)
-	if early != "MESSAGE_CREATE" || r.ran() != "MESSAGE_CREATE command" {
+	if early != "new MESSAGE_CREATE" || r.ran() != "new MESSAGE_CREATE old" {
 		t.Errorf("%q ran during the warmup, and %q in all", early, r.ran())
 	}
 }

@@ -28,7 +28,9 @@ func (d *delivery) joinsQueue(v *view, e *Event) bool {
 		return false
 	}
 	isLeftToSuccessor := d.takesNoMoreCommands(v) && d.settings.Replay != link.ReplayNone
-	return absence.has(e.Entry) || d.copy.life.isLoading() || isLeftToSuccessor
+	// Without an add-on the loading is only assumed, and a deferral for nothing would cost a command its first form.
+	isKnownToLoad := d.addons.reportEvents() && d.copy.life.isLoading()
+	return absence.has(e.Entry) || isKnownToLoad || isLeftToSuccessor
 }
 
 // showsThinking reports whether an interaction, which may be nil, is a command that the nodes defer while it waits.
