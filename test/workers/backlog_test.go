@@ -33,6 +33,11 @@ func (b *bank) backlog(send sender, takeAway func() (bringBack func())) {
 	})
 	bringBack()
 	b.awaitProcess()
+	if b.node != nil { // a new message passes the commands that wait, and their events may end before their work does
+		wait.Until(b.T, "the commands are answered", func() bool {
+			return len(b.thoseTold("", append(payments, balance, deposit)...)) == 0
+		})
+	}
 
 	wrongBalances := 0
 	if told := b.told(balance); told != "" && told != fmt.Sprint(b.db.get("coins:lee")) {
