@@ -178,7 +178,8 @@ func (w *workerBooks) problemsOfMissing(a arrival, turn time.Time) []string {
 		if way.from.After(p.to) && way.to.Before(w.endOf(p.start)) {
 			w.r.did("mute-in-pause")
 		}
-		if way.within(p.span) != way {
+		// A process that a stop has met only finishes the events that it has, however soon the bot is resumed.
+		if way.within(p.span) != way || w.mayHaveBeenStopped(span{loggedInAt, way.to}) {
 			continue
 		}
 		// A node that is cut off or slow gets an event later than the others, and may lose its process first.
