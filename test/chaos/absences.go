@@ -179,7 +179,7 @@ func (w *workerBooks) problemsOfMissing(a arrival, turn time.Time) []string {
 			w.r.did("mute-in-pause")
 		}
 		// A process that a stop has met only finishes the events that it has, however soon the bot is resumed.
-		if way.within(p.span) != way || w.mayHaveBeenStopped(span{loggedInAt, way.to}) {
+		if way.within(p.span) != way || w.mayHaveMetAStop(span{loggedInAt, way.to}) {
 			continue
 		}
 		// A node that is cut off or slow gets an event later than the others, and may lose its process first.

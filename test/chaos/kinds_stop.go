@@ -84,6 +84,16 @@ func (w *workerBooks) mayHaveBeenStopped(s span) bool {
 	return slices.ContainsFunc(w.stops, func(stop *workerStop) bool { return stop.possible.meets(s) })
 }
 
+// mayHaveMetAStop also counts the stop of an exec, during which commands wait, and get no notice.
+func (w *workerBooks) mayHaveMetAStop(s span) bool {
+	w.r.mu.Lock()
+	hasExec := slices.ContainsFunc(w.r.records, func(x record) bool {
+		return x.kind.name == "worker-exec-stop" && s.meets(span{x.begun, x.end})
+	})
+	w.r.mu.Unlock()
+	return hasExec || w.mayHaveBeenStopped(s)
+}
+
 // noteCanary counts an operator's action apart if it meets a canary.
 func (r *run) noteCanary(action string, f fault) {
 	if r.isInCanary(f) {
