@@ -101,8 +101,8 @@ func drawJSON(t *rapid.T, of reflect.Type) []byte {
 	fill = func(v reflect.Value) {
 		switch v.Kind() {
 		case reflect.Struct:
-			for i := range v.NumField() {
-				fill(v.Field(i))
+			for _, field := range v.Fields() {
+				fill(field)
 			}
 		case reflect.Map:
 			items := rapid.MapOf(rapid.SampledFrom([]string{"sword", "shield"}), rapid.IntRange(0, 2))
