@@ -158,7 +158,8 @@ func (w *workerBooks) mayBeCutShort(run *listenerRun, before time.Time) bool {
 func (w *workerBooks) mayMissDrain(job string, run *listenerRun) bool {
 	canWait := w.r.o.replaysAll || strings.HasPrefix(job, commandPrefix)
 	wasRefused := run.err != nil && strings.Contains(run.err.Error(), `"worker_stopped"`)
-	return !canWait && (run.isInterrupted() || wasRefused) && run.start.wasTerminated
+	wasCutShort := run.isInterrupted() || wasRefused
+	return !canWait && wasCutShort && run.start.wasTerminated
 }
 
 // judgeCount checks that the status counts each event that was interrupted, or lost before it began.

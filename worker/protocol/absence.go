@@ -73,12 +73,17 @@ func (h *Host) replayOf(b *fsm.Bot) string {
 // BeginsWithPresent reports whether the program gets its guilds as they are at its login, as it would from Discord.
 // Otherwise it gets them as they were at the position from, since listeners may yet run for the changes after that.
 func (c *WorkerCopy) BeginsWithPresent(state *fsm.State, from uint64) bool {
+	if c.ReplaysAll() {
+		return false
+	}
+	if !c.addons.reportEvents() { // the changes of an absence could only reach its cache by calling its listeners
+		return true
+	}
 	consumer := consumerOf(state, c.Ref)
 	mayRerun := c.absence.rerunUpTo > from || slices.ContainsFunc(consumer.Open, func(e fsm.OpenEvent) bool {
 		return e.Deaths > 0 || !c.runsEventsOnce()
 	})
-	// Without an add-on, the changes of an absence could only reach the cache by calling its listeners.
-	return !c.ReplaysAll() && (!c.addons.reportEvents() || (!mayRerun && !c.absence.anotherServes(consumer)))
+	return !mayRerun && !c.absence.anotherServes(consumer)
 }
 
 func (a *absence) anotherServes(c *fsm.Consumer) bool {

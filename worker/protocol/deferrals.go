@@ -380,8 +380,10 @@ func (d deferrer) deferAfter(in *Interaction) (limit, least time.Duration, neede
 	// Only a slash command shows its user that it waits. The deferral of a click shows nothing, so its user would click
 	// again. That of a form closes it, and only the process that has opened a form is sure to know it.
 	mayWait := in.Kind == origin.Command || replaysAll(replay) || d.list.defersForClients
+	isForm := in.Kind == origin.Modal
+	isOwnForm := isForm && runsHere && in.run.copy.worksOnOwnForm(in)
 	switch {
-	case in.Kind == origin.Modal && !mayWait && (!runsHere || !in.run.copy.worksOnOwnForm(in)):
+	case isForm && !isOwnForm && !mayWait:
 		return 0, 0, false
 	case runsHere && in.run.copy.events.anyRunning((*Event).isBacklog):
 		return deferral.After, beatEvery, true // a backlog slows the node too, so defer earlier

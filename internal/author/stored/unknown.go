@@ -11,8 +11,8 @@ import (
 // KeepUnknown returns encoded, which is a value of type t, with those top-level fields of old that t doesn't have.
 // Another version of the program has written them, and may run again.
 //
-// It returns encoded as it is unless both are objects, and t has no encoding of its own: only the author knows which
-// fields that leaves out.
+// It adds fields only if both are objects, and t is a struct without an encoding of its own, or a pointer to one. Only
+// the author knows which fields a type's own encoding leaves out.
 func KeepUnknown(t reflect.Type, old, encoded []byte) []byte {
 	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
