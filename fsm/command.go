@@ -30,6 +30,7 @@ const (
 	KindGrant             Kind = 20
 	KindPermit            Kind = 21
 	KindReleasePermit     Kind = 22
+	KindForgetPermit      Kind = 140
 	KindReady             Kind = 23
 	KindEvents            Kind = 24
 	KindLost              Kind = 25
@@ -85,6 +86,7 @@ const (
 	KindAllow           Kind = 126
 	KindCountSuperseded Kind = 68
 	KindReportLoading   Kind = 131
+	KindReportDrained   Kind = 141
 
 	// The node on which a worker runs, and the leadership that follows it.
 	KindReturnWorker     Kind = 76
@@ -212,6 +214,7 @@ var table = map[Kind]func() Command{
 	KindGrant:             func() Command { return new(Grant) },
 	KindPermit:            func() Command { return new(Permit) },
 	KindReleasePermit:     func() Command { return new(ReleasePermit) },
+	KindForgetPermit:      func() Command { return new(ForgetPermit) },
 	KindReady:             func() Command { return new(Ready) },
 	KindEvents:            func() Command { return new(Events) },
 	KindLost:              func() Command { return new(Lost) },
@@ -277,6 +280,7 @@ var table = map[Kind]func() Command{
 
 	KindCountSuperseded: func() Command { return new(CountSuperseded) },
 	KindReportLoading:   func() Command { return new(ReportLoading) },
+	KindReportDrained:   func() Command { return new(ReportDrained) },
 
 	KindReturnWorker:     func() Command { return new(ReturnWorker) },
 	KindReportPort:       func() Command { return new(ReportPort) },

@@ -200,6 +200,8 @@ type Copy struct {
 	Superseded uint64
 	// IsLoading is explained at ReportLoading.
 	IsLoading bool
+	// IsDrained is explained at ReportDrained.
+	IsDrained bool
 }
 
 // Serves reports whether the copy may run events.

@@ -523,6 +523,9 @@ func (g *gen) permit(b *Bot, sh *Shard) Command {
 	if held && g.n("clear", 0, 1) == 0 {
 		return &ReleasePermit{Bot: b.Name, Shard: last.Shard, Epoch: last.Epoch, Ask: last.Ask}
 	}
+	if !held && last.Shard.Layout > 0 && g.n("forget", 0, 3) == 0 {
+		return &ForgetPermit{ReleasePermit{Bot: b.Name, Shard: last.Shard, Epoch: last.Epoch, Ask: last.Ask}}
+	}
 	return &Permit{Bot: b.Name, Shard: sh.Key, Epoch: g.near(sh.Epoch), Ask: g.near(last.Ask + 1)}
 }
 

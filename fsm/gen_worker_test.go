@@ -56,6 +56,7 @@ func (g *gen) consumer(s *State, b *Bot) Command {
 			&DescribeCopy{ConsumerRef: ref, ID: cp.ID, Handover: "a port", Lingers: "a menu", Defers: true},
 			&ReportPort{b.Name, cp.ID, 80},
 			&ReportLoading{ConsumerRef{b.Name, WorkerConsumer}, cp.ID, !cp.IsLoading},
+			&ReportDrained{ref, cp.ID, !cp.IsDrained},
 			&JudgeCanary{ConsumerRef: ref, ID: cp.ID, Failure: "failure"[:cp.ID%2]},
 			&ReportUse{ConsumerRef: ref, ID: cp.ID, Version: c.Version, For: "a menu", Until: 9},
 			&ReportUse{ConsumerRef: ref, ID: cp.ID, Version: c.Version, Left: 9},

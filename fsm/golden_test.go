@@ -41,6 +41,7 @@ func samples() map[Kind]Command {
 		},
 		KindPermit:        &Permit{Bot: testBot, Shard: shard1, Epoch: 1, Key: 3, Ask: 7},
 		KindReleasePermit: &ReleasePermit{Bot: testBot, Shard: shard1, Epoch: 1, Key: 3, Ask: 7},
+		KindForgetPermit:  &ForgetPermit{ReleasePermit{Bot: testBot, Shard: shard1, Epoch: 1, Key: 3, Ask: 7}},
 		KindReady: &Ready{
 			Bot: testBot, Shard: shard1, Epoch: 1, SID: "s", URL: "wss://r", S: 1, At: 1700000000000, Raw: []byte(`{}`), After: 7, Intents: 513,
 		},
@@ -147,6 +148,7 @@ func samples() map[Kind]Command {
 		KindPinLeader:        &PinLeader{1},
 		KindAnnounceTransfer: &AnnounceTransfer{1, RecentMoves{joe, 2, 3}},
 		KindReportLoading:    &ReportLoading{ConsumerRef{"b", WorkerConsumer}, 1, true},
+		KindReportDrained:    &ReportDrained{ConsumerRef{"b", WorkerConsumer}, 1, true},
 		KindCountSuperseded:  &CountSuperseded{ConsumerRef{"b", WorkerConsumer}, 1, 2},
 		KindMarkOutdated:     &MarkOutdated{ID: "joe", On: true},
 		KindReportSlowDisk:   &ReportSlowDisk{Node: joe, IsSlow: true},

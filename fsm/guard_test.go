@@ -262,6 +262,19 @@ func permitCases() []guardCase {
 		{name: "clear", before: []Command{permit(shard1, 1, 1)}, cmd: release(shard1, 1, 1), holds: held(false)},
 		{name: "clear of another", before: []Command{permit(shard1, 1, 1)}, cmd: release(shard0, 1, 1), code: Old, holds: held(true)},
 		{name: "clear of an older ask", before: []Command{permit(shard1, 1, 2)}, cmd: release(shard1, 1, 1), code: Old, holds: held(true)},
+		{
+			name: "forget", before: []Command{permit(shard1, 1, 1), release(shard1, 1, 1)},
+			cmd:   &ForgetPermit{*release(shard1, 1, 1)},
+			holds: func(b *bench) bool { return len(b.bot().PermitKeys()) == 0 },
+		},
+		{
+			name: "forget a held permit", before: []Command{permit(shard1, 1, 1)},
+			cmd: &ForgetPermit{*release(shard1, 1, 1)}, code: Old, holds: held(true),
+		},
+		{
+			name: "forget an older ask", before: []Command{permit(shard1, 1, 2), release(shard1, 1, 2)},
+			cmd: &ForgetPermit{*release(shard1, 1, 1)}, code: Old,
+		},
 		{name: "clear of nothing", cmd: release(shard1, 1, 1), code: Old},
 		{name: "clear of no bot", cmd: &ReleasePermit{Bot: "x", Shard: shard1}, code: Refused},
 	}

@@ -134,3 +134,38 @@ func (c *ReleasePermit) apply(s *State) Result {
 	b.permits[c.Key] = p
 	return Result{}
 }
+
+// ForgetPermit drops the record of a permit whose IDENTIFY is too old to delay the next one. A leader whose process has
+// only just started can't tell how old a permit is, but needn't wait for a key that has none.
+//
+// Guard: the key's newest permit is that of (Shard, Epoch, Ask), and has been given back.
+type ForgetPermit struct{ ReleasePermit }
+
+// Kind implements Command.
+func (*ForgetPermit) Kind() Kind { return KindForgetPermit }
+
+func (c *ForgetPermit) apply(s *State) Result {
+	b := s.bots[c.Bot]
+	if b == nil {
+		return noBot
+	}
+	released := permit{PermitHolder: PermitHolder{Shard: c.Shard, Epoch: c.Epoch, Ask: c.Ask}}
+	if last, isKnown := b.permits[c.Key]; !isKnown || last != released {
+		return Result{Code: Old}
+	}
+	delete(b.permits, c.Key)
+	return Result{}
+}
+
+// renewPermits takes all permits back at a restore. The backup lacks those that were given after it, so a key without a
+// permit gets one of no epoch.
+func (b *Bot) renewPermits(s *State) {
+	for key, p := range b.permits {
+		b.permits[key] = permit{PermitHolder: p.PermitHolder}
+	}
+	for key := range max(1, min(uint32(b.Budget.MaxConcurrency), b.Layout)) {
+		if _, isKnown := b.permits[key]; !isKnown && s.hasRules(rulesOldPermits) {
+			b.permits[key] = permit{Shard: ShardKey{Layout: 1}}
+		}
+	}
+}

@@ -97,6 +97,8 @@ var rulesOf = map[Kind]uint64{
 	KindReportSlowDisk: rulesSlowDisk,
 
 	KindReportLoading: rulesLoading,
+	KindReportDrained: rulesDrainsOn,
+	KindForgetPermit:  rulesOldPermits,
 
 	KindErase:        rulesErasure,
 	KindErased:       rulesErasure,
@@ -264,6 +266,8 @@ const (
 	rulesDrainsOn = 13 // a worker's copy that a signal stops, and that has no successor, runs new events until it ends
 
 	rulesNeededHome = 13 // a worker may return to its home node without the setting failback
+
+	rulesOldPermits = 13 // old permits are forgotten, and a restore counts as a permit of each identify key
 )
 
 // OldestHeldRules are the oldest rules at which an operator can keep a cluster with --hold-rules. Under these rules and

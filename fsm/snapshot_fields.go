@@ -36,6 +36,13 @@ var addedFields = [...]savedField{
 		write:   (*writer).bool,
 		read:    (*reader).bool,
 	},
+	4: addedField[Copy, bool]{
+		rules:   rulesDrainsOn,
+		holders: (*State).allCopies,
+		field:   func(cp *Copy) *bool { return &cp.IsDrained },
+		write:   (*writer).bool,
+		read:    (*reader).bool,
+	},
 }
 
 // savedField is an addedField of any type.

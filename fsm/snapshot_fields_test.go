@@ -26,6 +26,10 @@ func TestGoldenAddedFields(t *testing.T) {
 	b = workerBench(t, "")
 	b.must(offer(1, joe), loading(1, true))
 	lines.Add("Copy.IsLoading", b.state.encodeAddedFields())
+	b = workerBench(t, "")
+	b.must(offer(1, joe))
+	b.state.allCopies()[0].IsDrained = true
+	lines.Add("Copy.IsDrained", b.state.encodeAddedFields())
 	golden(t, "fields.txt", lines.String())
 }
 

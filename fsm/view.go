@@ -86,13 +86,13 @@ func (b *Bot) EachShard() iter.Seq[Shard] {
 }
 
 // Permit returns who got the newest permit of an identify key, and whether it
-// is still held. The zero holder means that there never was one.
+// is still held. The zero holder means that none is known.
 func (b *Bot) Permit(key uint32) (last PermitHolder, held bool) {
 	p := b.permits[key]
 	return p.PermitHolder, p.Held
 }
 
-// PermitKeys returns the identify keys that were ever permitted, sorted.
+// PermitKeys returns the identify keys that may have been used lately, sorted.
 func (b *Bot) PermitKeys() []uint32 { return sortedKeys(b.permits, cmp.Compare[uint32]) }
 
 // InterestList returns what the journal takes, sorted by type.

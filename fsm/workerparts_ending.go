@@ -27,7 +27,51 @@ func (cs *consumers) AnyPartDrains() bool {
 	return slices.ContainsFunc(cs.workerParts(), func(part *Consumer) bool { return part.find(drains) != nil })
 }
 
+// AnyOtherPartWorks reports whether a part that a supervisor has started, other than the named one, serves and hasn't
+// reported that it could halt.
+func (cs *consumers) AnyOtherPartWorks(name string) bool {
+	works := func(cp *Copy) bool { return cp.Serves() && !cp.IsDrained && !isChild(cp) }
+	return slices.ContainsFunc(cs.workerParts(), func(part *Consumer) bool {
+		return part.Name != name && part.find(works) != nil
+	})
+}
+
 // AllPartsEnd is WholeWorkerEnds, and is also true while the parts end in order to move to another node together.
 func (s *State) AllPartsEnd(b *Bot) bool {
 	return b.WholeWorkerEnds() || (b.HasParts() && newReconciler(s, b, b.mainConsumer()).partsMoveWithFiles())
+}
+
+// ReportDrained says whether a draining copy could halt, and only goes on because other parts can't yet.
+//
+// Guard: the copy drains.
+type ReportDrained struct {
+	ConsumerRef
+	ID        uint64
+	IsDrained bool
+}
+
+// Kind implements Command.
+func (*ReportDrained) Kind() Kind { return KindReportDrained }
+
+func (c *ReportDrained) encode(w *writer) {
+	c.ConsumerRef.encode(w)
+	w.uint(c.ID)
+	w.bool(c.IsDrained)
+}
+
+func (c *ReportDrained) decode(r *reader) {
+	c.ConsumerRef.decode(r)
+	c.ID = r.uint()
+	c.IsDrained = r.bool()
+}
+
+func (c *ReportDrained) apply(s *State) Result {
+	return c.change(s, func(_ *Bot, consumer *Consumer) Result {
+		cp := consumer.find(func(cp *Copy) bool { return cp.ID == c.ID && cp.State == CopyDraining })
+		if cp == nil {
+			return noCopy
+		}
+		cp.IsDrained = c.IsDrained
+		return Result{}
+	})
 }

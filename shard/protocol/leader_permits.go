@@ -83,17 +83,20 @@ func (l *Leader) planPermits(now Time, s *fsm.State, b *fsm.Bot) {
 		id := permitKey{b.Name, key}
 		// The key has a new holder. Its requests up to the one that was granted are answered, and a session start is
 		// counted.
-		if ks := l.key(id); ks.holder != holder {
+		if ks := l.key(id); ks.holder != holder && holder.Epoch != 0 {
 			ks.holder = holder
 			ks.asks = slices.DeleteFunc(ks.asks, func(a permitAsk) bool {
 				return a.shard == holder.Shard && a.ask <= holder.Ask
 			})
 			l.recordStart(now, b, holder.Shard)
 		}
+		release := fsm.ReleasePermit{Bot: b.Name, Shard: holder.Shard, Epoch: holder.Epoch, Key: key, Ask: holder.Ask}
 		if held && now >= l.Permits.expiresAt(l.Timing, id) { // the holder hasn't given the permit back in time
-			l.propose(now, s, fmt.Sprintf("clear %s %d %d", b.Name, key, holder.Ask), &fsm.ReleasePermit{
-				Bot: b.Name, Shard: holder.Shard, Epoch: holder.Epoch, Key: key, Ask: holder.Ask,
-			})
+			l.propose(now, s, fmt.Sprintf("clear %s %d %d", b.Name, key, holder.Ask), &release)
+		}
+		// While a shard lacks a session, a later leader needs the last holder for its backoff and its round-robin.
+		if l.keyFree(now, b, key) && allHaveSessions(b) && s.Allows(fsm.KindForgetPermit) {
+			l.propose(now, s, fmt.Sprintf("forget %s %d", b.Name, key), &fsm.ForgetPermit{ReleasePermit: release})
 		}
 	}
 	if l.DelayIdentify != nil && l.DelayIdentify(b) {
@@ -102,6 +105,15 @@ func (l *Leader) planPermits(now Time, s *fsm.State, b *fsm.Bot) {
 	for _, key := range l.askedKeys(b.Name) {
 		l.planKey(now, s, b, key, l.keys[permitKey{b.Name, key}])
 	}
+}
+
+func allHaveSessions(b *fsm.Bot) bool {
+	for sh := range b.EachShard() {
+		if sh.SID == "" && !sh.Parked {
+			return false
+		}
+	}
+	return true
 }
 
 // roundRobinRank ranks a key's shards round-robin, starting after its last holder, so that a shard that never gets a

@@ -25,16 +25,20 @@ type seenPermit struct {
 // Observe notes what has changed in the applied state. Call it after every change of the topology; Leader.Plan does.
 func (h *PermitHistory) Observe(now Time, s *fsm.State) {
 	if h.generation != s.Generation {
-		*h = PermitHistory{generation: s.Generation, generationSince: now, keys: make(map[permitKey]seenPermit)}
+		*h = PermitHistory{generation: s.Generation, generationSince: now}
 	}
+	last := h.keys
+	h.keys = make(map[permitKey]seenPermit)
 	for _, name := range s.BotNames() {
 		b := s.Bot(name)
 		for _, key := range b.PermitKeys() {
 			id := permitKey{name, key}
 			holder, held := b.Permit(key)
-			if last := h.keys[id]; last.holder != holder || last.held != held {
-				h.keys[id] = seenPermit{holder: holder, held: held, since: now}
+			seen, isKnown := last[id]
+			if !isKnown || seen.holder != holder || seen.held != held {
+				seen = seenPermit{holder: holder, held: held, since: now}
 			}
+			h.keys[id] = seen
 		}
 	}
 }
@@ -51,10 +55,11 @@ func (h *PermitHistory) expiresAt(t Timing, id permitKey) Time {
 
 // freeAt returns the earliest time of the next permit for a key whose permit isn't held.
 func (h *PermitHistory) freeAt(t Timing, id permitKey) Time {
-	free := Time(0) // a key that was never permitted can't have been used
-	if last, ok := h.keys[id]; ok {
-		free = last.since + t.Identify
+	last, isKnown := h.keys[id]
+	if !isKnown { // the key has never been used, or not lately
+		return 0
 	}
+	free := last.since + t.Identify
 	if h.generation > 1 {
 		// The restored state may lack the last permit, and a node that hasn't applied the restore may still use that
 		// permit.

@@ -86,6 +86,15 @@ func TestNewLeaderContinuesTheWait(t *testing.T) {
 			b.pass(time.Minute)
 			b.l.Permits.Forget()
 		}, 7 * time.Second},
+		"the process has just started, and a leader has forgotten the permit": {func(b *leaderBench) {
+			b.givePermit()
+			b.returnPermit()
+			history := new(PermitHistory)
+			b.m.View(func(_ uint64, s *fsm.State) { history.Observe(b.now, s) }) // as from its snapshot
+			sh := b.shard(0)
+			b.apply(&fsm.ForgetPermit{Bot: testBot, Shard: sh.Key, Epoch: sh.Epoch, Ask: 1})
+			b.l.Permits = history
+		}, 0},
 		"the process has just started": {func(b *leaderBench) {
 			b.givePermit()
 			b.returnPermit()
@@ -95,11 +104,36 @@ func TestNewLeaderContinuesTheWait(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newLeaderBench(t, 2, "a")
+			b.apply(&fsm.Rules{N: fsm.KnownRules})
 			b.settle()
 			tt.before(b)
 			if got := b.waitUnderNewLeaders(); got != tt.want {
 				t.Errorf("a permit after %v, want %v", got, tt.want)
 			}
 		})
+	}
+}
+
+func TestLeaderForgetsAPermitThatDelaysNothing(t *testing.T) {
+	b := newLeaderBench(t, 2, "a")
+	b.apply(&fsm.Rules{N: fsm.KnownRules})
+	b.settle()
+	b.givePermit()
+	b.returnPermit()
+	b.session(0)
+	forgets := func() bool { return len(proposals[*fsm.ForgetPermit](b.settle())) > 0 }
+	b.pass(4800 * time.Millisecond)
+	b.session(1)
+	if forgets() {
+		t.Fatal("forgotten before the next IDENTIFY may be sent")
+	}
+	b.lose(1)
+	b.pass(time.Second)
+	if forgets() {
+		t.Fatal("forgotten while a shard lacks a session")
+	}
+	b.begin(1, "second")
+	if !forgets() {
+		t.Fatal("not forgotten")
 	}
 }

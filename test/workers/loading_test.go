@@ -5,6 +5,7 @@ package workers
 import (
 	"cmp"
 	"regexp"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -87,6 +88,21 @@ func askDuringTheStart(waitedFor string) func(*botRun) {
 			x.node.awaitLogLine("botnode: events waited ", waitedFor)
 		}
 	}
+}
+
+func TestFirstFormOpensWhileTheBotLoads(t *testing.T) {
+	t.Parallel()
+	underBoth(t, kind{name: "long-load", long: true}, byKill, func(x *botRun) {
+		x.beginRestart()
+		x.await("ready", 2)
+		command := x.useAs(0, x.channels[0], sim.Interact{Name: "apply"})
+		x.awaitFailureOrAnswer(command)
+		isItsForm := func(s sim.Shown) bool { return s.Interaction == command && s.Kind == sim.ShownModal }
+		if !slices.ContainsFunc(x.Sim.Ledger().ShownFrom(0), isItsForm) {
+			x.T.Error("the form hasn't opened")
+		}
+		x.awaitRestart()
+	})
 }
 
 // awaitLogLine waits until `botnode logs` has a line in which a text follows a beginning.

@@ -198,10 +198,38 @@ func TestCommandWaitsForTheOutcomeOfItsDeferral(t *testing.T) {
 	}
 }
 
+// rememberMessage makes the command of the first interaction one that has answered with a message before.
+func (r *rig) rememberMessage() {
+	hash := r.interactionsOf("default").all[0].Command
+	r.apply(&fsm.AddHistory{Bot: "default", Command: hash, History: deferral.SentMessage})
+}
+
+// Its form couldn't follow a deferral.
+func TestCommandThatHasNeverAnsweredWaitsForNothing(t *testing.T) {
+	r := newAbsence(usual)
+	r.commitAll(slashCommand("old", 5))
+	r.run(4 * time.Second)
+	p := r.login(link.Message{Busy: true}, time.Second)
+	r.commitAll(slashCommand("unknown", 5))
+	p.pass(100 * ms)
+	if r.ran() != "unknown" {
+		t.Fatalf("while the program loads, %q ran", r.ran())
+	}
+	const message = 4
+	r.m.View(func(_ uint64, s *fsm.State) { r.BeginAnswer(s, r.Interaction(s, "default", "unknown"), message) })
+	p.pass(time.Second)
+	r.commitAll(slashCommand("known", 6))
+	p.pass(time.Second)
+	if r.ran() != "unknown" {
+		t.Errorf("after the command's first answer, %q ran", r.ran())
+	}
+}
+
 func TestOnlySlashCommandsWaitForTheLoading(t *testing.T) {
 	r := newAbsence(usual)
 	r.commitAll(slashCommand("old", 5))
 	r.run(4 * time.Second)
+	r.rememberMessage()
 	p := r.login(link.Message{Busy: true}, time.Second)
 	p.tick = 50 * ms
 	r.commitAll(slashCommand("new", 6), memberChats, clicks)
@@ -251,6 +279,7 @@ func TestNewCommandWaitsOnlyBehindThoseOfItsUser(t *testing.T) {
 		r.commitAll(slashCommand(name, 5))
 		r.run(4 * time.Second)
 	}
+	r.rememberMessage()
 	p := r.login(link.Message{}, time.Second)
 	r.commitAll(slashCommand("third", 5), slashCommand("other", 6), memberChats)
 	p.pass(5 * time.Second)

@@ -143,9 +143,14 @@ func (h *Host) BeginAnswer(state *fsm.State, in *Interaction, kind int) Answer {
 	}
 	// A form can't follow a deferral, so no node must defer this command again. If the proposal fails, the command's
 	// next use repeats it.
-	if b := state.Bot(in.Bot); kind >= deferral.Modal && b != nil && state.Allows(fsm.KindAddHistory) {
-		if b.History(in.Command)&deferral.OpenedModal == 0 {
-			h.propose(&fsm.AddHistory{Bot: in.Bot, Command: in.Command, History: deferral.OpenedModal})
+	shown := deferral.SentMessage
+	if kind >= deferral.Modal {
+		shown = deferral.OpenedModal
+	}
+	matters := shown == deferral.OpenedModal || in.Kind == origin.Command
+	if b := state.Bot(in.Bot); matters && b != nil && state.Allows(fsm.KindAddHistory) {
+		if b.History(in.Command)&shown == 0 {
+			h.propose(&fsm.AddHistory{Bot: in.Bot, Command: in.Command, History: shown})
 		}
 	}
 	return a

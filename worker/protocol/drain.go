@@ -19,7 +19,7 @@ import (
 // A copy without a successor takes new events until it halts, since nobody else would run them. Only those that can
 // wait are left to the next copy. So a busy copy may never be idle. It waits for the events that it runs at first, and
 // then for those that it has taken meanwhile. After that it halts as soon as it cuts off no more listeners than a
-// signal at the drain's beginning would have.
+// signal at the best moment of the first wait would have.
 
 // longestPause is how long the events that can wait do so for one slow listener of a draining copy.
 const longestPause = 5 * time.Second
@@ -40,8 +40,8 @@ const drainWithoutDiscord = 2 * time.Second
 // draining is what a copy remembers from one step of its drain to the next.
 type draining struct {
 	hasBegun bool
-	// workingAtFirst counts the events that were at work when the drain began.
-	workingAtFirst int
+	// fewestWorking is the lowest countWorking until firstEndedAt.
+	fewestWorking int
 	// firstEndedAt is when the last of the events from before the drain ended, or their time was up; 0 until then.
 	firstEndedAt Time
 	// timersUntil is up to when timers are waited for. A program that sets one for each message always has some.
@@ -54,6 +54,7 @@ type draining struct {
 	tooBusySince Time
 	// waitsLong means that something other than an event keeps the copy for a while.
 	waitsLong bool
+	parts     partsWait
 }
 
 // checkDrain has a copy drain when it is asked to, and stops a draining copy when it is done. more means that the copy
@@ -64,7 +65,7 @@ func (l *lifecycle) checkDrain(v *view, more bool) {
 	case l.copy.lingering.staysForConversations():
 	case l.status.isDraining():
 		l.followDrain(v, more)
-		l.stopIfDrained()
+		l.stopIfDrained(v)
 	case !l.isAskedToStop():
 	case l.status.state == fsm.CopyActive:
 		l.proposeState(fsm.CopyDraining)
@@ -92,6 +93,11 @@ func (l *lifecycle) followDrain(v *view, more bool) {
 			return e.begunAt <= t && e.isAwaitedByDrain() && !waitsInVain
 		})
 	}
+	if hasJustBegun && l.copy.isChild() { // its siblings may not all drain yet
+		s.fewestWorking = l.countWorking()
+	} else if s.firstEndedAt == 0 {
+		s.fewestWorking = min(s.fewestWorking, l.countWorking())
+	}
 	if s.firstEndedAt == 0 && (!d.hasTimeLeft() || !hasJustBegun && !awaitsEventsUpTo(d.beganAt)) {
 		s.firstEndedAt = d.now
 	}
@@ -99,23 +105,27 @@ func (l *lifecycle) followDrain(v *view, more bool) {
 		s.timersUntil = d.now + longestTimer + youngFor // the event may set one until the next step
 	}
 	timersEndAt := min(l.addons.timersDueAt(), s.timersUntil)
-	otherPartWorks := !d.takesNoMore && l.awaitsOtherPart(v)
-	isTooBusy := s.tooBusySince != 0 && d.now-s.tooBusySince >= youngFor && l.countSurplus() > 0
+	isTooBusy := s.tooBusySince != 0 && d.now-s.tooBusySince >= youngFor && l.countWorking() > s.fewestWorking
 	// Short timers may follow each other until timersUntil, as those of a progress bar do.
 	timersGoOn := s.firstEndedAt != 0 && d.now-s.firstEndedAt >= youngFor && d.now-timersEndAt < requestGap &&
 		s.timersUntil-d.now > youngFor
-	s.waitsLong = timersEndAt-d.now > youngFor || timersGoOn || otherPartWorks || isTooBusy
-	if more || awaitsEventsUpTo(d.now) || l.events.anyIsDelegated() || !l.host.due(timersEndAt) || otherPartWorks {
+	s.waitsLong = timersEndAt-d.now > youngFor || timersGoOn || isTooBusy
+	hasEvents := more || awaitsEventsUpTo(d.now) || l.events.anyIsDelegated()
+	switch {
+	case s.parts.hasBegun:
+		s.waitsLong = l.followOtherParts(v, awaitsEventsUpTo(d.now-youngFor))
+		s.isOver = !hasEvents || d.hasTimedOut()
+	case hasEvents || !l.host.due(timersEndAt):
 		s.drainedAt = 0
 		s.isOver = d.hasTimedOut()
-	} else {
+	default:
 		s.isOver = !l.waitsForLastRequests(d, timersEndAt)
 	}
 }
 
 func (l *lifecycle) beginDrain(v *view) {
 	l.draining.hasBegun = true
-	l.draining.workingAtFirst = l.events.countWorking()
+	l.draining.fewestWorking = l.countWorking()
 	isServed := v.me.DrainLimit == fsm.NoDrainLimit || v.hasActiveCopy()
 	// A copy that has lingered has had its time for timers, and in the other cases nobody serves the users meanwhile.
 	if !l.copy.lingering.hasBegun() && isServed && !l.login.isLoggedOut() && !l.copy.trial.isRolledBack {
@@ -139,22 +149,6 @@ func (e *Event) isAwaitedByDrain() bool {
 	return !e.cameTooLate && !waitsForKey
 }
 
-// awaitsOtherPart reports whether the copy's process would have to stay for a slow event of another part
-// (staysForOtherParts). It had better take events meanwhile.
-func (l *lifecycle) awaitsOtherPart(v *view) bool {
-	if l.copy.isChild() || !v.consumer.IsPart() || !v.state.AllPartsEnd(v.bot) {
-		return false
-	}
-	isSlow := func(open fsm.OpenEvent) bool {
-		e, isKept := v.bot.Retained(open.Pos)
-		return isKept && millis(l.host.at.Wall-e.At) >= youngFor
-	}
-	return slices.ContainsFunc(v.bot.PartsInUse(), func(part fsm.Consumer) bool {
-		drains := slices.ContainsFunc(part.Copies, func(cp fsm.Copy) bool { return cp.State == fsm.CopyDraining })
-		return part.Name != l.Ref.Consumer && drains && slices.ContainsFunc(part.Open, isSlow)
-	})
-}
-
 // drainsWith returns the copy, and the others that halt together with it. No child's successor can start before the
 // parent and all its children have ended, so a child that halted earlier would miss more events.
 func (l *lifecycle) drainsWith() []*WorkerCopy {
@@ -171,15 +165,15 @@ func (l *lifecycle) drainsWith() []*WorkerCopy {
 	return all
 }
 
-// countSurplus returns how many more listeners a halt would cut off now than at the drain's beginning.
-func (l *lifecycle) countSurplus() (n int) {
+// countWorking returns how many listeners a halt would cut off now.
+func (l *lifecycle) countWorking() (n int) {
 	for _, c := range l.drainsWith() {
-		n += c.events.countWorking() - c.life.draining.workingAtFirst
+		n += c.events.countWorking()
 	}
 	return n
 }
 
-func (l *lifecycle) stopIfDrained() {
+func (l *lifecycle) stopIfDrained(v *view) {
 	if l.copy.family.anyChild((*WorkerCopy).runsEvents) {
 		return
 	}
@@ -187,8 +181,16 @@ func (l *lifecycle) stopIfDrained() {
 	if slices.ContainsFunc(all, func(c *WorkerCopy) bool { return !c.life.draining.isOver }) {
 		return
 	}
-	if l.countSurplus() > 0 && l.drain().hasTimeLeft() {
-		l.draining.tooBusySince = cmp.Or(l.draining.tooBusySince, l.now())
+	s := &l.draining
+	if l.countWorking() > s.fewestWorking && !s.parts.hasBegun && l.drain().hasTimeLeft() {
+		s.tooBusySince = cmp.Or(s.tooBusySince, l.now())
+		return
+	}
+	if l.awaitsOtherPart(v) {
+		if !s.parts.hasBegun {
+			s.parts.hasBegun = true
+			l.host.stepAgain()
+		}
 		return
 	}
 	for _, c := range all {

@@ -68,6 +68,25 @@ func TestBusyCopyEndsItsDrainPromptly(t *testing.T) {
 	}
 }
 
+// Three or four listeners run at any time.
+func TestBusyCopyHaltsWhenFewestListenersRun(t *testing.T) {
+	for wait := Time(0); wait < 3*time.Second; wait += 500 * ms {
+		p := newServingProgram(10 * time.Second)
+		for next, askAt := p.now, p.now+20*time.Second+wait; p.copy.isServing(); p.pass(100 * ms) {
+			if p.now >= next {
+				p.say()
+				next += 3 * time.Second
+			}
+			if p.now == askAt {
+				p.askForRestart()
+			}
+		}
+		if cutOff := len(p.copy.life.verdict.interrupted); cutOff != 3 {
+			t.Errorf("asked %v later: %d listeners are cut off", wait, cutOff)
+		}
+	}
+}
+
 func TestDrainOutlastsABurstThatASignalWouldHaveMissed(t *testing.T) {
 	p := newServingProgram(3 * time.Second)
 	p.say()
@@ -203,8 +222,9 @@ func TestChildrenHaltTogether(t *testing.T) {
 	}
 }
 
-func TestPartTakesEventsWhileItStaysForAnother(t *testing.T) {
-	r := newRigOfTwoShards()
+// newRigOfTwoParts has one event running in the part busy.
+func newRigOfTwoParts() (r *rig, idle, busy *WorkerCopy) {
+	r = newRigOfTwoShards()
 	r.apply(&fsm.Configure{Bot: "default", Rev: 1, Config: []byte(`{"worker_parts":"2"}`)})
 	r.run(time.Second)
 	r.exit(r.started[0])
@@ -219,7 +239,27 @@ func TestPartTakesEventsWhileItStaysForAnother(t *testing.T) {
 	})
 	r.run(youngFor)
 	slices.SortFunc(parts, func(a, b *WorkerCopy) int { return a.events.running - b.events.running })
-	idle, busy := parts[0], parts[1]
+	return r, parts[0], parts[1]
+}
+
+func TestPartsHaltTogetherAfterWorkOutsideListeners(t *testing.T) {
+	r, idle, busy := newRigOfTwoParts()
+	busy.Handle(nil, link.Message{Op: link.OpDone, Events: []uint64{busy.events.all[0].Pos}})
+	busy.requests.underWay++
+	r.supervisor.Handle(link.Message{Op: link.OpLeave})
+	r.run(4 * time.Second)
+	if !idle.status.isDraining() || !idle.runsEvents() || !idle.life.servesOn() {
+		t.Fatalf("while the other part makes a request: %+v, %+v", idle.status, idle.shutdown)
+	}
+	busy.EndRequest(nil, r.now)
+	r.run(requestGap)
+	if idle.isServing() || busy.isServing() {
+		t.Errorf("%+v, %+v", idle.shutdown, busy.shutdown)
+	}
+}
+
+func TestPartTakesEventsWhileItStaysForAnother(t *testing.T) {
+	r, idle, busy := newRigOfTwoParts()
 	r.supervisor.Handle(link.Message{Op: link.OpLeave})
 	r.run(5 * time.Second)
 	if !idle.status.isDraining() || !idle.runsEvents() || idle.cursor.takesNoMore {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/internal/events/origin"
 	"github.com/botnode/botnode/worker/link"
 )
@@ -28,9 +29,15 @@ func (d *delivery) joinsQueue(v *view, e *Event) bool {
 		return false
 	}
 	isLeftToSuccessor := d.takesNoMoreCommands(v) && d.settings.Replay != link.ReplayNone
-	// Without an add-on the loading is only assumed, and a deferral for nothing would cost a command its first form.
-	isKnownToLoad := d.addons.reportEvents() && d.copy.life.isLoading()
-	return absence.has(e.Entry) || isKnownToLoad || isLeftToSuccessor
+	// Without an add-on the loading is only assumed.
+	waitsForLoading := d.addons.reportEvents() && d.copy.life.isLoading() && isKnownToSendMessage(v, in)
+	return absence.has(e.Entry) || waitsForLoading || isLeftToSuccessor
+}
+
+// isKnownToSendMessage is false for a command that has never answered. It may open a form, which can't follow a
+// deferral, so it doesn't wait where a plain bot would run it.
+func isKnownToSendMessage(v *view, in *Interaction) bool {
+	return v.bot.History(in.Command)&deferral.SentMessage != 0
 }
 
 // showsThinking reports whether an interaction, which may be nil, is a command that the nodes defer while it waits.
@@ -48,7 +55,7 @@ func (d *delivery) takesNoMoreCommands(v *view) bool {
 // who goes on would never be prompt again.
 func (d *delivery) waitsBehindOwnUser(v *view, e *Event) bool {
 	in := d.interaction(e.Entry)
-	if e.isQueued || !showsThinking(v, in) {
+	if e.isQueued || !showsThinking(v, in) || !isKnownToSendMessage(v, in) {
 		return false
 	}
 	if !e.waitsBehindUser {

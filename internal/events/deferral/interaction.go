@@ -78,11 +78,14 @@ func label(parent gjson.Result, customID string) string {
 	return ""
 }
 
-// History is what a bot's answers to a command have shown. Its two lowest bits are stored, and have no meaning.
+// History is what a bot's answers to a command have shown.
 type History uint8
 
-// OpenedModal stands for any answer that can't follow a deferral.
-const OpenedModal History = 1 << 2
+// The kinds of answer. A stored history may have just one bit of SentMessage.
+const (
+	SentMessage History = 0b011 // any answer that can follow a deferral
+	OpenedModal History = 0b100 // any other
+)
 
 // Deferral returns the type of the deferral that suits the interaction, or 0 if it must not be deferred.
 func (in *Interaction) Deferral(h History) uint8 {

@@ -42,6 +42,10 @@ const whenReady = {
       for (let page = 0; page < 4; page++) await client.users.fetch(client.user.id, { force: true });
     } while (loadAccount());
   },
+  async 'long-load'() {
+    const end = Date.now() + 4000;
+    while (Date.now() < end) await client.users.fetch(client.user.id, { force: true });
+  },
   'log-timer'() {
     setTimeout(() => console.log('up for 20 s'), 20_000);
   },
@@ -102,6 +106,10 @@ let jobs = 0;
 
 const slashCommands = {
   balance: (i) => i.reply(`balance ${balances.get(i.options.getString('user')) ?? 0}`),
+  apply(i) {
+    const input = { type: ComponentType.TextInput, customId: 'text', label: 'text', style: 1 };
+    return i.showModal({ customId: 'form', title: 'form', components: [{ type: 1, components: [input] }] });
+  },
   ticket: async (i) => i.reply(await openTicket(i.options.getString('user'))),
   async work(i) {
     const milliseconds = 1000 + (jobs++ % 5) * 500;

@@ -56,6 +56,12 @@ async def requests():
         load_account()
 
 
+async def long_load():
+    end = time.monotonic() + 4
+    while time.monotonic() < end:
+        await bot.fetch_user(bot.user.id)
+
+
 async def log_timer():
     asyncio.get_running_loop().call_later(20, print, "up for 20 s")
 
@@ -78,6 +84,7 @@ WHEN_READY = {
     "while-running": while_running,
     "while-more": while_more,
     "requests": requests,
+    "long-load": long_load,
     "log-timer": log_timer,
     "abort-timer": abort_timer,
     "long-sleeps": long_sleeps,
@@ -111,6 +118,11 @@ async def ping(ctx, id):
 @bot.tree.command()
 async def balance(interaction: discord.Interaction, user: str):
     await interaction.response.send_message(f"balance {balances.get(user, 0)}")
+
+
+@bot.tree.command()
+async def apply(interaction: discord.Interaction):
+    await interaction.response.send_modal(ui.Modal(title="form").add_item(ui.TextInput(label="text")))
 
 
 @bot.command()

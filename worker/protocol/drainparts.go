@@ -1,0 +1,41 @@
+package protocol
+
+import (
+	"cmp"
+
+	"github.com/botnode/botnode/fsm"
+)
+
+// If all parts of a spread bot end, none gets a successor before the last has ended. A part that halted earlier would
+// miss more events. So a part whose drain is over tells the state, and takes events until all the others have done so.
+
+// partsWait is what a copy remembers while it waits for the other parts.
+type partsWait struct {
+	hasBegun bool
+	// since is when the copy began to wait for another part; 0 while it waits for none.
+	since Time
+	call  *Call
+}
+
+// awaitsOtherPart reports whether the copy goes on because the drain of another part isn't over.
+func (l *lifecycle) awaitsOtherPart(v *view) bool {
+	if l.copy.isChild() || !v.consumer.IsPart() || l.cursor.takesNoMore || !l.drain().hasTimeLeft() {
+		return false
+	}
+	haltTogether := v.state.Allows(fsm.KindReportDrained) && v.state.AllPartsEnd(v.bot)
+	return haltTogether && v.bot.AnyOtherPartWorks(l.Ref.Consumer)
+}
+
+// followOtherParts tells the state whether the copy could halt soon, and reports whether its wait is a long one.
+func (l *lifecycle) followOtherParts(v *view, hasSlowEvent bool) (waitsLong bool) {
+	w := &l.draining.parts
+	if v.me.IsDrained == hasSlowEvent && l.host.committed(w.call) {
+		w.call = l.host.propose(&fsm.ReportDrained{ConsumerRef: l.Ref, ID: l.ID, IsDrained: !hasSlowEvent})
+	}
+	if !l.awaitsOtherPart(v) {
+		w.since = 0
+		return false
+	}
+	w.since = cmp.Or(w.since, l.now())
+	return l.host.due(w.since + youngFor)
+}
