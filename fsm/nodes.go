@@ -245,7 +245,11 @@ func (c *Renew) apply(s *State) Result {
 	s.Leadership = Leadership{} // the terms may be those of another cluster
 	for _, name := range s.BotNames() {
 		b := s.bots[name]
-		b.renewPermits(s)
+		for key, p := range b.permits {
+			p.Held = false
+			b.permits[key] = p
+		}
+		b.HasForgottenPermit = false
 		b.unlock(func(NodeRef) bool { return true })
 		b.clients.drop(s, func(*ClientSession) bool { return true }) // positions may repeat
 		b.renewConsumers()

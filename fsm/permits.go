@@ -154,18 +154,6 @@ func (c *ForgetPermit) apply(s *State) Result {
 		return Result{Code: Old}
 	}
 	delete(b.permits, c.Key)
+	b.HasForgottenPermit = true
 	return Result{}
-}
-
-// renewPermits takes all permits back at a restore. The backup lacks those that were given after it, so a key without a
-// permit gets one of no epoch.
-func (b *Bot) renewPermits(s *State) {
-	for key, p := range b.permits {
-		b.permits[key] = permit{PermitHolder: p.PermitHolder}
-	}
-	for key := range max(1, min(uint32(b.Budget.MaxConcurrency), b.Layout)) {
-		if _, isKnown := b.permits[key]; !isKnown && s.hasRules(rulesOldPermits) {
-			b.permits[key] = permit{Shard: ShardKey{Layout: 1}}
-		}
-	}
 }

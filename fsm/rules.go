@@ -267,7 +267,7 @@ const (
 
 	rulesNeededHome = 13 // a worker may return to its home node without the setting failback
 
-	rulesOldPermits = 13 // old permits are forgotten, and a restore counts as a permit of each identify key
+	rulesOldPermits = 13 // a permit to identify is forgotten when it delays no other any more
 )
 
 // OldestHeldRules are the oldest rules at which an operator can keep a cluster with --hold-rules. Under these rules and

@@ -43,6 +43,13 @@ var addedFields = [...]savedField{
 		write:   (*writer).bool,
 		read:    (*reader).bool,
 	},
+	5: addedField[Bot, bool]{
+		rules:   rulesOldPermits,
+		holders: (*State).botsAndRemoved,
+		field:   func(b *Bot) *bool { return &b.HasForgottenPermit },
+		write:   (*writer).bool,
+		read:    (*reader).bool,
+	},
 }
 
 // savedField is an addedField of any type.

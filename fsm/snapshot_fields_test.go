@@ -30,6 +30,9 @@ func TestGoldenAddedFields(t *testing.T) {
 	b.must(offer(1, joe))
 	b.state.allCopies()[0].IsDrained = true
 	lines.Add("Copy.IsDrained", b.state.encodeAddedFields())
+	b = workerBench(t, "")
+	b.bot().HasForgottenPermit = true
+	lines.Add("Bot.HasForgottenPermit", b.state.encodeAddedFields())
 	golden(t, "fields.txt", lines.String())
 }
 

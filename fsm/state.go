@@ -188,9 +188,11 @@ type Bot struct {
 	LastPos      uint64 // position of the newest journal entry; never reused
 	Budget       IdentifyBudget
 	permits      map[uint32]permit // by concurrency key
-	shards       map[ShardKey]*Shard
-	Gaps         []GapRecord
-	GapCount     uint64
+	// HasForgottenPermit means that ForgetPermit has had an effect in this generation, so its restore is long past.
+	HasForgottenPermit bool
+	shards             map[ShardKey]*Shard
+	Gaps               []GapRecord
+	GapCount           uint64
 	// PinRev counts the changes of pins by operators.
 	PinRev uint64
 	// SuccessionRev counts the announcements of new sessions.

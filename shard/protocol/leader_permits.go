@@ -83,7 +83,7 @@ func (l *Leader) planPermits(now Time, s *fsm.State, b *fsm.Bot) {
 		id := permitKey{b.Name, key}
 		// The key has a new holder. Its requests up to the one that was granted are answered, and a session start is
 		// counted.
-		if ks := l.key(id); ks.holder != holder && holder.Epoch != 0 {
+		if ks := l.key(id); ks.holder != holder {
 			ks.holder = holder
 			ks.asks = slices.DeleteFunc(ks.asks, func(a permitAsk) bool {
 				return a.shard == holder.Shard && a.ask <= holder.Ask
@@ -136,7 +136,7 @@ func permitPriority(b *fsm.Bot, k fsm.ShardKey) uint32 {
 // keyFree reports whether Discord's rate limit allows a permit for a key now.
 func (l *Leader) keyFree(now Time, b *fsm.Bot, key uint32) bool {
 	_, held := b.Permit(key)
-	return !held && now >= l.Permits.freeAt(l.Timing, permitKey{b.Name, key})
+	return !held && now >= l.Permits.freeAt(l.Timing, b, key)
 }
 
 // askedKeys returns a bot's keys that have pending requests, sorted.

@@ -113,7 +113,6 @@ func TestLeaderReadsAnExhaustedBudgetAgain(t *testing.T) {
 
 func TestLeaderKeysCountAsUsedAfterARestore(t *testing.T) {
 	b := newLeaderBench(t, 1, "a")
-	b.apply(&fsm.Rules{N: fsm.KnownRules})
 	b.settle()
 	b.index++
 	renew := fsm.Encode(1, &fsm.Renew{Generation: 2})

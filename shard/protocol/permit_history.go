@@ -54,13 +54,12 @@ func (h *PermitHistory) expiresAt(t Timing, id permitKey) Time {
 }
 
 // freeAt returns the earliest time of the next permit for a key whose permit isn't held.
-func (h *PermitHistory) freeAt(t Timing, id permitKey) Time {
-	last, isKnown := h.keys[id]
-	if !isKnown { // the key has never been used, or not lately
-		return 0
+func (h *PermitHistory) freeAt(t Timing, b *fsm.Bot, key uint32) Time {
+	free := Time(0) // a key without a permit hasn't been used lately
+	if last, ok := h.keys[permitKey{b.Name, key}]; ok {
+		free = last.since + t.Identify
 	}
-	free := last.since + t.Identify
-	if h.generation > 1 {
+	if h.generation > 1 && !b.HasForgottenPermit {
 		// The restored state may lack the last permit, and a node that hasn't applied the restore may still use that
 		// permit.
 		free = max(free, h.generationSince+t.Permit+t.Identify)

@@ -95,6 +95,20 @@ func TestNewLeaderContinuesTheWait(t *testing.T) {
 			b.apply(&fsm.ForgetPermit{Bot: testBot, Shard: sh.Key, Epoch: sh.Epoch, Ask: 1})
 			b.l.Permits = history
 		}, 0},
+		"the process has just started, and a leader has forgotten a permit since the restore": {func(b *leaderBench) {
+			b.givePermit()
+			sh := b.shard(0)
+			b.restore()
+			b.apply(&fsm.ForgetPermit{Bot: testBot, Shard: sh.Key, Epoch: sh.Epoch, Ask: 1})
+			b.l.Permits = new(PermitHistory)
+		}, 0},
+		"a restore of a state with a forgotten permit": {func(b *leaderBench) {
+			b.givePermit()
+			b.returnPermit()
+			sh := b.shard(0)
+			b.apply(&fsm.ForgetPermit{Bot: testBot, Shard: sh.Key, Epoch: sh.Epoch, Ask: 1})
+			b.restore()
+		}, 7 * time.Second},
 		"the process has just started": {func(b *leaderBench) {
 			b.givePermit()
 			b.returnPermit()

@@ -94,7 +94,10 @@ func (d *delivery) decide(v *view, e *Event) outcome {
 		d.host.stepAgain()
 		return eventStaysHeld
 	case e.Type == discord.EventInteractionCreate && d.cursor.read < d.cursor.guildsAt && !d.events.isFull():
-		d.host.stepAgain() // it is older than the library's cache, and release needs the changes in between
+		// It is older than the library's cache, and release needs the changes in between.
+		if !d.cursor.takesNoMore {
+			d.host.stepAgain()
+		}
 		return eventStaysHeld
 	case d.waitsBehindOwnUser(v, e):
 		return eventStaysHeld
