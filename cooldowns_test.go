@@ -155,7 +155,7 @@ func TestLimitsHoldAcrossNodesAndKills(t *testing.T) {
 			return bot
 		}, botnodetest.Nodes(3), botnodetest.Shards(2))
 		here := tb.Member(0)
-		there := here.In(tb.Guilds()[1])
+		there := here.In(tb.GuildIDs()[1])
 		leader := tb.Leader()
 		tb.MoveShard(0, leader)
 		tb.MoveShard(1, slices.DeleteFunc(tb.Nodes(), func(id string) bool { return id == leader })[0])

@@ -88,7 +88,7 @@ func TestStepsThatDiscordWouldRefuseFail(t *testing.T) {
 				`one of ["A" "Other"], got "Andere"`: func() {
 					tb.Command("quiz add", map[string]any{"right": "Andere"})
 				},
-				"with RemoveBot first":  func() { tb.InviteBot(tb.Guilds()[0]) },
+				"with RemoveBot first":  func() { tb.InviteBot(tb.GuildIDs()[0]) },
 				"from Cluster.GuildIDs": func() { tb.RemoveBot(tb.Bot().ID) },
 			})
 		})
@@ -98,7 +98,7 @@ func TestStepsThatDiscordWouldRefuseFail(t *testing.T) {
 func TestTheBotIsRemovedAndInvited(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		tb := simbot.Start(t, quiz)
-		guild := tb.Guilds()[0]
+		guild := tb.GuildIDs()[0]
 		tb.RemoveBot(guild)
 		if in := tb.KV("in"); in != "no" {
 			t.Errorf("after the removal: %q", in)

@@ -1,6 +1,7 @@
 package botnodetest_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -168,7 +169,7 @@ func TestAllNodesComeBack(t *testing.T) {
 func TestShardsMoveAndNodesStop(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		tb := simbot.Start(t, newPing, botnodetest.Nodes(3), botnodetest.Shards(3))
-		for shard, guild := range tb.Guilds() {
+		for shard, guild := range tb.GuildIDs() {
 			from := tb.Owner(shard)
 			to := tb.Nodes()[0]
 			if to == from {
@@ -178,7 +179,7 @@ func TestShardsMoveAndNodesStop(t *testing.T) {
 			if owner := tb.Owner(shard); owner != to {
 				t.Errorf("shard %d is owned by %s, want %s", shard, owner, to)
 			}
-			tb.SayIn(tb.Channels(guild)[1], "!ping").Expect("pong")
+			tb.GuildOwner().In(tb.ChannelIDs(guild)[1]).Say("!ping").Expect("pong")
 		}
 		leader := tb.Leader()
 		tb.Stop(leader)
@@ -266,7 +267,7 @@ func TestCommandsAndEvents(t *testing.T) {
 		}).Expect(`ban [{"name":"days","type":4,"value":3} {"name":"user","type":6,"value":"7"} ` +
 			`{"name":"why","options":[{"name":"loud","type":5,"value":true},` +
 			`{"name":"text","type":3,"value":"spam"}],"type":1}]`)
-		guild := tb.Guilds()[1]
+		guild := tb.GuildIDs()[1]
 		tb.Emit(discord.EventGuildMemberAdd, map[string]any{
 			"guild_id": guild, "user": map[string]any{"id": "5",
 				"username": "ada"}, "roles": []string{}, "joined_at": "2026-01-02T03:04:05Z",
@@ -280,10 +281,10 @@ func TestCommandsAndEvents(t *testing.T) {
 func TestWorldAndStoreAreTheTests(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		tb := simbot.Start(t, newPing, botnodetest.Discord(func(o *sim.Options) { o.Guilds = 5; o.Channels = 2 }))
-		if n := len(tb.Guilds()); n != 5 {
+		if n := len(tb.GuildIDs()); n != 5 {
 			t.Errorf("%d guilds, want 5", n)
 		}
-		if n := len(tb.Channels(tb.Guilds()[4])); n != 2 {
+		if n := len(tb.ChannelIDs(tb.GuildIDs()[4])); n != 2 {
 			t.Errorf("%d channels, want 2", n)
 		}
 		tb.PutKV("pings", "41")
@@ -325,21 +326,21 @@ func TestReactionsSchedulesAndWhatIsShown(t *testing.T) {
 			b.Every("hourly", time.Hour, func(c *botnode.Context) error { return c.KV().Add("hours", 1) })
 			return b
 		})
-		guild := tb.Guilds()[1]
-		channel, users := tb.Channels(guild)[1], tb.Members(guild)
-		if len(users) != 9 || !slices.IsSorted(users) {
+		guild := tb.GuildIDs()[1]
+		channel, users := tb.ChannelIDs(guild)[1], tb.Users(guild)
+		if len(users) != 9 || !slices.IsSortedFunc(users, func(a, b *botnodetest.User) int { return cmp.Compare(a.ID, b.ID) }) {
 			t.Errorf("%d members beside the bot, want 9 in order: %v", len(users), users)
 		}
-		said := tb.SayIn(channel, "joke")
-		add := fmt.Sprintf("MESSAGE_REACTION_ADD 👍 by %d at %d", users[3], said.ID())
-		tb.React(said, users[3], "👍").Expect(add)
-		remove := fmt.Sprintf("MESSAGE_REACTION_REMOVE 👍 by %d at %d", users[3], said.ID())
-		tb.Unreact(said, users[3], "👍").Expect(remove)
-		who := tb.CommandIn(channel, "who", map[string]any{"user": users[0]}).Answer()
+		said := tb.GuildOwner().In(channel).Say("joke")
+		add := fmt.Sprintf("MESSAGE_REACTION_ADD 👍 by %d at %d", users[3].ID, said.DiscordID())
+		users[3].React(said, "👍").Expect(add)
+		remove := fmt.Sprintf("MESSAGE_REACTION_REMOVE 👍 by %d at %d", users[3].ID, said.DiscordID())
+		users[3].Unreact(said, "👍").Expect(remove)
+		who := tb.GuildOwner().In(channel).Command("who", map[string]any{"user": users[0]}).Answer()
 		if !strings.HasSuffix(who, " of 1") || len(who) == len(" of 1") {
 			t.Errorf("the command's user came as %q", who)
 		}
-		if got, want := tb.Shown(channel), []string{"joke", add, remove, who}; !slices.Equal(got, want) {
+		if got, want := tb.History(channel), []string{"joke", add, remove, who}; !slices.Equal(got, want) {
 			t.Errorf("the channel shows %q, want %q", got, want)
 		}
 		for range 3 {
@@ -401,13 +402,13 @@ func TestFailuresAreExplained(t *testing.T) {
 		},
 		"a handler that fails": {
 			func(tb *botnodetest.Cluster) {
-				tb.Emit(discord.EventGuildMemberAdd, map[string]any{"guild_id": tb.Guilds()[0], "user": map[string]any{"id": "5"}}).ExpectNone()
+				tb.Emit(discord.EventGuildMemberAdd, map[string]any{"guild_id": tb.GuildIDs()[0], "user": map[string]any{"id": "5"}}).ExpectNone()
 			},
 			[]string{"handlers failed and left dead letters: GUILD_MEMBER_ADD: handler broken: out of paper", "dead letter: "},
 		},
 		"a handler that hangs": {
 			func(tb *botnodetest.Cluster) {
-				tb.Emit(discord.EventGuildBanAdd, map[string]any{"guild_id": tb.Guilds()[0], "user": map[string]any{"id": "5"}}).Expect("x")
+				tb.Emit(discord.EventGuildBanAdd, map[string]any{"guild_id": tb.GuildIDs()[0], "user": map[string]any{"id": "5"}}).Expect("x")
 			},
 			[]string{`the answer "x" to the event GUILD_BAN_ADD didn't arrive within 2s`, "waiting for handlers [slow]"},
 		},
@@ -428,7 +429,8 @@ func TestFailuresAreExplained(t *testing.T) {
 		"no button":   {func(tb *botnodetest.Cluster) { tb.Click("tea") }, []string{`unknown custom_id "tea"; the bot's messages have no buttons or menus`}},
 		"no schedule": {func(tb *botnodetest.Cluster) { tb.Tick("x") }, []string{`running the schedule "x"`, `schedule "x" is not active`}},
 		"no message": {
-			func(tb *botnodetest.Cluster) { tb.React(tb.Command("x", nil), 1, "👍") }, []string{"reacting to the command /x failed: this works only on a user's message"},
+			func(tb *botnodetest.Cluster) { tb.Users(tb.GuildIDs()[0])[0].React(tb.Command("x", nil), "👍") },
+			[]string{"reacting to the command /x failed: this works only on a user's message"},
 		},
 		"its own check": {func(tb *botnodetest.Cluster) { tb.Wait("pigs fly", func() bool { return false }) }, []string{"waiting until pigs fly"}},
 	} {

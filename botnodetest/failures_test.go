@@ -34,7 +34,7 @@ func TestEachExpectationCanFail(t *testing.T) {
 			ada, bob := tb.Member(0), tb.Member(0)
 			card := func() *botnodetest.Sent { return ada.Command("card", nil) }
 			named := func() *botnodetest.Sent { return ada.Submit("name", map[string]string{"text": "Ada"}) }
-			elsewhere := tb.Channels(tb.Guilds()[0])[1]
+			elsewhere := tb.ChannelIDs(tb.GuildIDs()[0])[1]
 			card().Ephemeral()
 			failEach(t, ft, map[string]func(){
 				`an answer with ["Rank" "xp: 8"] to`:  func() { card().ExpectContains("Rank", "xp: 8") },

@@ -91,10 +91,10 @@ func about(id botnodetest.ID) map[string]any { return map[string]any{"id": id.St
 func TestTheBotHasAllRightsUntilTheTestSaysOtherwise(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		tb := simbot.Start(t, courier)
-		guild := tb.Guilds()[0]
-		channels, users := tb.Channels(guild), tb.Members(guild)
+		guild := tb.GuildIDs()[0]
+		channels, users := tb.ChannelIDs(guild), tb.Users(guild)
 		tb.Command("me", nil).Expect("may ban: false")
-		tb.Command("ban", about(users[1])).Expect("0")
+		tb.Command("ban", about(users[1].ID)).Expect("0")
 		tb.Command("post", about(channels[1])).Expect("0")
 		tb.Deny(channels[1], dgo.PermissionMentionEveryone)
 		tb.Command("post", about(channels[1])).Expect("0")
@@ -105,8 +105,8 @@ func TestTheBotHasAllRightsUntilTheTestSaysOtherwise(t *testing.T) {
 		tb.Command("post", about(channels[2])).Expect("50013")
 		tb.DeleteChannel(channels[3])
 		tb.Command("post", about(channels[3])).Expect("10003")
-		tb.User(users[2]).CloseDMs()
-		tb.Command("dm", about(users[2])).Expect("50007")
+		users[2].CloseDMs()
+		tb.Command("dm", about(users[2].ID)).Expect("50007")
 		mod := tb.Member(dgo.PermissionBanMembers).Above(tb.Bot())
 		mod.Command("me", nil).Expect("may ban: true")
 		tb.Command("ban", about(mod.ID)).Expect("50013")
@@ -116,15 +116,15 @@ func TestTheBotHasAllRightsUntilTheTestSaysOtherwise(t *testing.T) {
 func TestPermissionsBringAnOwnerAndAModerator(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		tb := simbot.Start(t, courier, botnodetest.Permissions(0))
-		guild := tb.Guilds()[0]
-		users := tb.Members(guild)
+		guild := tb.GuildIDs()[0]
+		users := tb.Users(guild)
 		for i, may := range []bool{true, true, false} {
-			tb.CommandAs(users[i], 0, "me", nil).Expect(fmt.Sprint("may ban: ", may))
+			users[i].Command("me", nil).Expect(fmt.Sprint("may ban: ", may))
 		}
-		tb.Command("ban", about(users[2])).Expect("50013")
+		tb.Command("ban", about(users[2].ID)).Expect("50013")
 		tb.Allow(guild, dgo.PermissionBanMembers)
-		tb.Command("ban", about(users[2])).Expect("0")
-		tb.Command("ban", about(users[1])).Expect("50013")
+		tb.Command("ban", about(users[2].ID)).Expect("0")
+		tb.Command("ban", about(users[1].ID)).Expect("50013")
 	})
 }
 
@@ -152,8 +152,8 @@ func TestAGlobalLimitIsKeptAfterItsFirst429(t *testing.T) {
 		}
 		tb.Say("first").Expect("in a guild: true")
 		var sent []*botnodetest.Sent
-		for _, channel := range tb.Channels(tb.Guilds()[0]) {
-			sent = append(sent, tb.SayIn(channel, "x"))
+		for _, channel := range tb.ChannelIDs(tb.GuildIDs()[0]) {
+			sent = append(sent, tb.Users(tb.GuildIDs()[0])[0].In(channel).Say("x"))
 		}
 		for _, s := range sent {
 			s.Expect("in a guild: true")

@@ -13,6 +13,7 @@ import (
 
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/botnodetest"
+	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/simbot"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 )
@@ -81,7 +82,7 @@ func TestInteractionsCarryRightsAndLocale(t *testing.T) {
 		mod.Command("me", nil).Expect(mod.Name + " en-US guild=true bans=true bot-bans=true app-owner=false")
 		member.WithLocale(dgo.LocaleGerman).Command("me", nil).ExpectContains(member.Name+" de ", " bans=false")
 		member.InDM().Command("me", nil).ExpectContains("en-US guild=false")
-		mod.In(tb.Guilds()[1]).Command("me", nil).ExpectContains(mod.Name, "guild=true bans=false")
+		mod.In(tb.GuildIDs()[1]).Command("me", nil).ExpectContains(mod.Name, "guild=true bans=false")
 		tb.GuildOwner().Command("me", nil).ExpectContains(" bans=true", "app-owner=false")
 		tb.Command("me", nil).ExpectContains(" bans=false")
 		tb.AppOwner().Command("me", nil).ExpectContains("owner ", " bans=false", "app-owner=true")
@@ -111,7 +112,7 @@ func TestMembersHaveRanks(t *testing.T) {
 		tb := simbot.Start(t, courier)
 		low, high := tb.Member(dgo.PermissionKickMembers), tb.Member(dgo.PermissionKickMembers)
 		top := func(u *botnodetest.User) (position int) {
-			truth, _ := tb.Discord().Truth(tb.Guilds()[0])
+			truth, _ := tb.Discord().Truth(sim.ID(tb.GuildIDs()[0]))
 			for _, object := range truth.Roles {
 				var role dgo.Role
 				if err := json.Unmarshal(object, &role); err != nil {

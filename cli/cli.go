@@ -140,7 +140,6 @@ func newApp(o Options) *app {
 	a := &app{o: o}
 	p := &printer{name: o.Name, out: o.Stdout, errOut: o.Stderr, style: newStyle(o.Stdout, o.LookupEnv)}
 	p.backupTaken = o.hasExtra("backup")
-	p.unholdTaken = o.hasExtra("unhold")
 	a.caller = &caller{
 		printer: p, version: o.Version, stdin: o.Stdin, env: o.LookupEnv, environ: o.Environ,
 		flags: func() *pflag.FlagSet { return a.root.PersistentFlags() },
@@ -221,7 +220,7 @@ func (a *app) command() *cobra.Command {
 		configCommands{a.caller, a.start}.command(), botCommands{a.caller}.command(),
 		workerCommands{a.caller}.command(),
 		secrets.clientKeys(), secrets.joinTokens(), secrets.adminTokens(), secrets.botToken(), secrets.tls(),
-		snapshots.command(), snapshots.recover(), snapshots.unholdByOldName(), nodes.upgrade(),
+		snapshots.command(), snapshots.recover(), nodes.upgrade(),
 		a.forget(),
 	)
 	deploys := deployCommands{a.caller}

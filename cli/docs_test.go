@@ -160,15 +160,10 @@ func metricTables(b *strings.Builder) {
 	for _, m := range own {
 		fmt.Fprintf(b, "| `%s` | %s | %s | %s |\n", m.Name, m.Type, labels(m), pipes(m.Help))
 	}
-	b.WriteString("\n### Raft and memberlist metrics\n\nA metric with a deprecated name is exported under both names; the old one reports times in milliseconds. " +
-		"`/metrics?deprecated=false` leaves the old ones out. Summaries have the median, 0.9 and 0.99 of the last ten seconds.\n\n" +
-		"| metric | type | labels | | deprecated name |\n|---|---|---|---|---|\n")
+	b.WriteString("\n### Raft and memberlist metrics\n\nSummaries have the median, 0.9 and 0.99 of the last ten seconds.\n\n" +
+		"| metric | type | labels | |\n|---|---|---|---|\n")
 	for _, m := range libraries {
-		old := ""
-		if m.Old != "" {
-			old = "`" + m.Old + "`"
-		}
-		fmt.Fprintf(b, "| `%s` | %s | %s | %s | %s |\n", m.Name, m.Type, labels(m), pipes(m.Help), old)
+		fmt.Fprintf(b, "| `%s` | %s | %s | %s |\n", m.Name, m.Type, labels(m), pipes(m.Help))
 	}
 }
 

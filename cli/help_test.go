@@ -155,23 +155,7 @@ func TestAuthorsKeepTheirBackupCommand(t *testing.T) {
 	succeeds(t, "mybot snapshot restore --help", nil, "mybot backup restore --yes")
 }
 
-func TestFormerNameOfUnholdIsNotListed(t *testing.T) {
-	listed := regexp.MustCompile(`(?m)^ *release\s`)
-	for _, line := range []string{"botnode --help-all", "botnode __complete rel", "botnode __complete help rel"} {
-		if out := succeeds(t, line, nil, `(?m)^ *releases\s`); listed.MatchString(out) {
-			t.Errorf("%s lists release:\n%s", line, out)
-		}
-	}
-	help := succeeds(t, "botnode unhold --help", nil, `botnode unhold \[flags\]`)
-	formerHelp := succeeds(t, "botnode release --help", nil)
-	if strings.ReplaceAll(formerHelp, "release", "unhold") != help {
-		t.Errorf("the two names differ in their help:\n%s\n%s", help, formerHelp)
-	}
-}
-
 func TestAuthorsKeepTheirUnholdCommand(t *testing.T) {
 	own := func() []*cobra.Command { return []*cobra.Command{ownCommand("unhold", "")} }
 	succeeds(t, "mybot unhold", own(), "^ran unhold$")
-	succeeds(t, "mybot backup restore --help", own(), `mybot\s+release`)
-	succeeds(t, "mybot backup restore --help", nil, `mybot\s+unhold`)
 }

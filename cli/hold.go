@@ -36,15 +36,6 @@ func (a backupCommands) unhold() *cobra.Command {
 	})
 }
 
-// unholdByOldName returns unhold under its former name, `release`, which scripts may still use. It is a hidden command
-// and not an alias, because help and suggestions show aliases.
-func (a backupCommands) unholdByOldName() *cobra.Command {
-	c := a.unhold()
-	c.Use = "release"
-	c.Hidden = true
-	return c
-}
-
 // checkHoldBots refuses settings with which --hold-bots would hold nothing.
 func checkHoldBots(o *node.Options) error {
 	switch {

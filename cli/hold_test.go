@@ -12,15 +12,13 @@ import (
 	"github.com/botnode/botnode/node/lab"
 )
 
-func TestUnholdWorksUnderBothNames(t *testing.T) {
-	for _, name := range []string{"unhold", "release"} {
-		simtest.Sub(t, name, func(t *testing.T) {
-			b := heldBed(t)
-			b.run(name, 0, "^the bots are no longer on hold")
-			b.run(name, 0, "^nothing to do: the bots aren't on hold\n$")
-			b.must(b.lab.WaitSettled(b.ctx))
-		})
-	}
+func TestUnhold(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		b := heldBed(t)
+		b.run("unhold", 0, "^the bots are no longer on hold")
+		b.run("unhold", 0, "^nothing to do: the bots aren't on hold\n$")
+		b.must(b.lab.WaitSettled(b.ctx))
+	})
 }
 
 // heldBed returns a new cluster of one node that was started with --hold-bots.

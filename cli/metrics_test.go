@@ -30,7 +30,7 @@ func scrape(t *testing.T, url string) string {
 var metricHelp = regexp.MustCompile(`(?m)^# HELP (botnode_\w+) `)
 
 // TestMetricsOfANode: a running node's metrics are those that the reference describes, the linter
-// of `promtool check metrics` has nothing to say of those that aren't deprecated, and they have
+// of `promtool check metrics` has nothing to say of them, and they have
 // what only the process knows: its certificates, its disk, its requests to Discord.
 func TestMetricsOfANode(t *testing.T) {
 	cert, key := certtest.Write(t, t.TempDir(), "localhost", 1)
@@ -58,14 +58,14 @@ func TestMetricsOfANode(t *testing.T) {
 	var described []string
 	own, libraries := metrics.List()
 	for _, m := range slices.Concat(own, libraries) {
-		described = append(described, m.Name, m.Old)
+		described = append(described, m.Name)
 	}
 	for _, m := range metricHelp.FindAllStringSubmatch(text, -1) {
 		if !slices.Contains(described, m[1]) {
 			t.Errorf("docs/reference.md lacks %s", m[1])
 		}
 	}
-	problems, err := promlint.New(strings.NewReader(scrape(t, "http://"+addr+"/metrics?deprecated=false"))).Lint()
+	problems, err := promlint.New(strings.NewReader(scrape(t, "http://"+addr+"/metrics"))).Lint()
 	if err != nil || len(problems) > 0 {
 		t.Errorf("%v, %+v", err, problems)
 	}

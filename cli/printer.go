@@ -23,9 +23,6 @@ type printer struct {
 	// backupTaken says that the author has a command called backup. The built-in command then has only its alias,
 	// snapshot.
 	backupTaken bool
-	// unholdTaken says that the author has a command called unhold. The built-in command then has only its former
-	// name, release.
-	unholdTaken bool
 }
 
 func (p *printer) printf(format string, args ...any) {

@@ -27,9 +27,6 @@ func (p *printer) withProgramName(text string) string {
 	if p.backupTaken {
 		text = strings.ReplaceAll(text, stockName+" backup ", stockName+" snapshot ")
 	}
-	if p.unholdTaken {
-		text = strings.ReplaceAll(text, stockName+" unhold", stockName+" release")
-	}
 	if p.name == stockName || p.named == nil || !strings.Contains(text, stockName) {
 		return text
 	}

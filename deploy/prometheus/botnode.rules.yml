@@ -2,7 +2,6 @@
 #
 #     scrape_configs:
 #       - job_name: botnode
-#         params: {deprecated: ["false"]}
 #         static_configs: [{targets: ["10.0.0.1:9101", "10.0.0.2:9101", "10.0.0.3:9101"]}]
 #
 # Every node reports the same cluster-wide metrics, so aggregate them with max(), never sum(). A node without contact

@@ -76,7 +76,7 @@ func (c machine) startFromBackup(folder string) (deployToken string) {
 	deployer := strings.TrimSpace(c.OK("joe", "admin-token", "create", "deployer", "--right", "deploy"))
 	c.OK("joe", "backup", "restore", "--yes", filepath.Join(folder, "released.backup"))
 	c.OK("joe", "config", "set", "discord_api="+c.Sim.APIURL())
-	c.OK("joe", "release")
+	c.OK("joe", "unhold")
 	return deployer
 }
 

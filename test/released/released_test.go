@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/cli"
 )
 
 var (
@@ -65,20 +64,6 @@ func nameOf(text string) string {
 	return strings.Join(words[:end], " ")
 }
 
-// unlistedCommands returns the lines of operators.txt for the renamed commands that still work under their released
-// names. The reference doesn't list those names, so the program itself is asked.
-func unlistedCommands(t *testing.T) (lines []string) {
-	t.Helper()
-	for _, name := range []string{"release"} {
-		var help strings.Builder
-		cli.Run(t.Context(), cli.Options{Args: []string{name, "--help"}, Stdout: &help})
-		if strings.Contains(help.String(), "botnode "+name+" [flags]") {
-			lines = append(lines, "Commands: botnode "+name)
-		}
-	}
-	return lines
-}
-
 // TestWhatOperatorsUseStays: commands, flags, variables, keys, routes and metrics, as
 // docs/reference.md lists them, which is made from what the program has.
 func TestWhatOperatorsUseStays(t *testing.T) {
@@ -94,16 +79,12 @@ func TestWhatOperatorsUseStays(t *testing.T) {
 		if !row.MatchString(line) || section == "Limits" {
 			continue
 		}
-		if section != "Metrics" { // whose last column has released names, too
-			cells = cells[:min(3, len(cells))]
-		}
-		for _, cell := range cells {
+		for _, cell := range cells[:min(3, len(cells))] {
 			for _, name := range code.FindAllString(cell, -1) {
 				have = append(have, section+": "+nameOf(strings.Trim(name, "`")))
 			}
 		}
 	}
-	have = append(have, unlistedCommands(t)...)
 	slices.Sort(have)
 	for line := range strings.SplitSeq(strings.TrimSpace(list(t, "operators.txt")), "\n") {
 		if !slices.Contains(have, line) {

@@ -90,14 +90,14 @@ func TestTrialRestore(t *testing.T) {
 			t.Errorf("%d IDENTIFYs, %d RESUMEs, requests %+v, backups %v", s.Identifies, s.Resumes, asked, files)
 		}
 
-		trial.OK("trial", "release")
+		trial.OK("trial", "unhold")
 		trial.waitDeeds(n)
 		trial.WaitProxy("trial", clientKey, http.StatusOK)
 		wait.For(trial.T, "a backup", func() error {
 			files, err := os.ReadDir(saved)
 			return wait.That(len(files) > 0, "%v", err)
 		})
-		trial.Wants("a second release", 0, 0, trial.OK("trial", "release"), "aren't on hold")
+		trial.Wants("a second release", 0, 0, trial.OK("trial", "unhold"), "aren't on hold")
 	})
 }
 
@@ -127,7 +127,7 @@ func TestBackupOfAnotherDiscordIsHeld(t *testing.T) {
 			t.Errorf("at the backup's Discord: %d IDENTIFYs, %d RESUMEs", s.Identifies, s.Resumes)
 		}
 		production.OK("joe", "config", "set", "discord_api="+production.Sim.APIURL())
-		production.OK("mike", "release")
+		production.OK("mike", "unhold")
 		production.WaitServed()
 		production.Answers(10)
 
@@ -175,7 +175,7 @@ func TestTwoClustersWithOneSession(t *testing.T) {
 		other.Bot()
 		c.OK("joe", "snapshot", "save", file)
 		other.OK("anna", "snapshot", "restore", "--yes", "--keep-sessions", file)
-		other.OK("anna", "release")
+		other.OK("anna", "unhold")
 		const watched, most = 20 * time.Second, 50
 		time.Sleep(watched)
 		wait.For(t, "both name the cause", func() error {

@@ -6,8 +6,6 @@ import (
 	"time"
 	"unicode"
 
-	armon "github.com/armon/go-metrics"
-	armonprom "github.com/armon/go-metrics/prometheus"
 	hashi "github.com/hashicorp/go-metrics"
 	hashiprom "github.com/hashicorp/go-metrics/prometheus"
 	"github.com/prometheus/client_golang/prometheus"
@@ -17,15 +15,10 @@ import (
 // bridgeExpiry is how long an idle series is kept, for example that of a removed peer.
 const bridgeExpiry = 10 * time.Minute
 
-// deprecated is the prefix of the help text of a metric that has been replaced.
-const deprecated = "Deprecated: "
-
-// Bridge adds the metrics of raft and memberlist (hashicorp/go-metrics) and of the log store
-// of older versions (armon/go-metrics) to a registry, under botnode_raft_ and botnode_memberlist_.
-// A metric whose name or unit breaks Prometheus's conventions appears twice: converted as the table
-// of bridged metrics says, and under the library's name, which is deprecated.
+// Bridge adds the metrics of raft and memberlist (hashicorp/go-metrics) to a registry, with the names and units that
+// bridgedMetrics gives them.
 //
-// Both libraries write to a process-wide collector, so the registry that was bridged last gets the
+// The libraries write to a process-wide collector, so the registry that was bridged last gets the
 // metrics of all nodes in the process.
 func Bridge(reg prometheus.Registerer) error {
 	inner := prometheus.NewRegistry()
@@ -35,21 +28,11 @@ func Bridge(reg prometheus.Registerer) error {
 	if err != nil {
 		return err
 	}
-	a, err := armonprom.NewPrometheusSinkFrom(armonprom.PrometheusOpts{
-		Expiration: bridgeExpiry, Registerer: inner, Name: "botnode_store_sink",
-	})
-	if err != nil {
-		return err
-	}
 	hc := hashi.DefaultConfig("botnode")
 	hc.EnableHostname = false
 	hc.EnableRuntimeMetrics = false // the registry already has the runtime's metrics
-	ac := armon.DefaultConfig("botnode")
-	ac.EnableHostname = false
-	ac.EnableRuntimeMetrics = false
-	_, herr := hashi.NewGlobal(hc, h)
-	_, aerr := armon.NewGlobal(ac, a)
-	return errors.Join(herr, aerr, reg.Register(newBridge(inner)))
+	_, err = hashi.NewGlobal(hc, h)
+	return errors.Join(err, reg.Register(newBridge(inner)))
 }
 
 // bridge exports the libraries' metrics with Prometheus-style names and units.
@@ -78,42 +61,25 @@ func (b *bridge) Collect(ch chan<- prometheus.Metric) {
 			nil, nil), err)
 	}
 	for _, f := range families {
-		old := f.GetName()
-		row, known := b.rows[old]
-		name := old
-		if known {
-			name = row.name()
+		row, isKnown := b.rows[f.GetName()]
+		if !isKnown {
+			continue
 		}
 		for _, m := range f.GetMetric() {
-			if known {
-				ch <- translated(m, name, row.help, row.unit.scale, snake)
-			}
-			if name != old || !known {
-				ch <- translated(m, old, oldHelp(old, name), 1, func(label string) string { return label })
-			}
+			ch <- row.translate(m)
 		}
 	}
 }
 
-// oldHelp is the help of a metric under its library's name.
-func oldHelp(old, name string) string {
-	switch {
-	case name != old:
-		return deprecated + "use " + name + "."
-	case strings.HasPrefix(old, prefix+"raft_boltdb_"):
-		return deprecated + "it measures the log store of older versions; use botnode_log_append_seconds."
-	}
-	return "A metric exported by the raft or memberlist library."
-}
-
-// translated returns a sample under another name, with its value multiplied by scale.
-func translated(m *dto.Metric, name, help string, scale float64, label func(string) string) prometheus.Metric {
+// translate returns a library's sample with Prometheus's name, labels and unit.
+func (b bridged) translate(m *dto.Metric) prometheus.Metric {
+	scale := b.unit.scale
 	var names, values []string
 	for _, l := range m.GetLabel() {
-		names = append(names, label(l.GetName()))
+		names = append(names, snake(l.GetName()))
 		values = append(values, l.GetValue())
 	}
-	desc := prometheus.NewDesc(name, help, names, nil)
+	desc := prometheus.NewDesc(b.name(), b.help, names, nil)
 	var out prometheus.Metric
 	var err error
 	switch s := m.GetSummary(); {

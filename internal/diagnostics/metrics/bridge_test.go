@@ -10,12 +10,11 @@ import (
 	"strings"
 	"testing"
 
-	armon "github.com/armon/go-metrics"
 	hashi "github.com/hashicorp/go-metrics"
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-func TestBridgeTakesBothLibraries(t *testing.T) {
+func TestBridgeTranslates(t *testing.T) {
 	reg := prometheus.NewRegistry()
 	if err := Bridge(reg); err != nil {
 		t.Fatal(err)
@@ -24,25 +23,19 @@ func TestBridgeTakesBothLibraries(t *testing.T) {
 	hashi.AddSample([]string{"raft", "commitTime"}, 250)
 	hashi.AddSampleWithLabels([]string{"raft", "net", "rpcDecode"}, 5, []hashi.Label{{Name: "rpcType", Value: "Heartbeat"}})
 	hashi.SetGauge([]string{"raft", "peers"}, 3)
-	hashi.IncrCounter([]string{"raft", "news"}, 1)
-	armon.AddSample([]string{"raft", "boltdb", "storeLogs"}, 3)
+	hashi.IncrCounter([]string{"raft", "news"}, 1) // the table doesn't know it
 	got := series(t, reg)
 	for name, want := range map[string]float64{
-		"botnode_raft_apply{}":                                    2,
 		"botnode_raft_apply_total{}":                              2,
-		"botnode_raft_commitTime{}":                               250,
 		"botnode_raft_commit_time_seconds{}":                      0.25,
-		"botnode_raft_net_rpcDecode{rpcType=Heartbeat}":           5,
 		"botnode_raft_net_rpc_decode_seconds{rpc_type=Heartbeat}": 0.005,
 		"botnode_raft_peers{}":                                    3,
-		"botnode_raft_news{}":                                     1, // that the table doesn't know
-		"botnode_raft_boltdb_storeLogs{}":                         3,
 	} {
 		if got[name] != want {
 			t.Errorf("%s = %v, want %v in %v", name, got[name], want, got)
 		}
 	}
-	if len(got) != 9 {
+	if len(got) != 4 {
 		t.Errorf("%d series: %v", len(got), got)
 	}
 	second := prometheus.NewRegistry()

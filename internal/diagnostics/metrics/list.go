@@ -14,8 +14,6 @@ type MetricDoc struct {
 	// Labels are the names of its labels.
 	Labels []string
 	Help   string
-	// Old is a deprecated name under which the metric is also exported, or "".
-	Old string
 }
 
 // List lists a node's own metrics and those of its libraries. It leaves out those of the Go
@@ -25,9 +23,6 @@ func List() (own, libraries []MetricDoc) {
 		docs(cacheMetrics), docs(hostMetrics), NewMeter().docs)
 	for _, row := range bridgedMetrics {
 		d := MetricDoc{Name: row.name(), Type: row.kind, Help: row.help, Labels: strings.Fields(snake(row.labels))}
-		if old := prefix + row.old; old != d.Name {
-			d.Old = old
-		}
 		libraries = append(libraries, d)
 	}
 	return own, libraries

@@ -72,22 +72,17 @@ func everything(t *testing.T) *prometheus.Registry {
 	return reg
 }
 
-// TestMetricsAreClean is `promtool check metrics` without the deprecated names.
+// TestMetricsAreClean is `promtool check metrics`. The query is that of scrapes which were set up for version 0.5.
 func TestMetricsAreClean(t *testing.T) {
-	get := func(query string) *httptest.ResponseRecorder {
+	for _, path := range []string{"/metrics", "/metrics?deprecated=false"} {
 		w := httptest.NewRecorder()
-		Handler(everything(t)).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, "/metrics"+query, nil))
-		return w
-	}
-	problems, err := promlint.New(get("?deprecated=false").Body).Lint()
-	if err != nil || len(problems) > 0 {
-		t.Errorf("%v, %+v", err, problems)
-	}
-	if text := get("").Body.String(); !strings.Contains(text, "\nbotnode_raft_commitTime_sum 1\n") || !strings.Contains(text, "# HELP botnode_raft_commitTime Deprecated: use botnode_raft_commit_time_seconds.\n") {
-		t.Error("a released name is gone, or doesn't say what took its place")
-	}
-	if code := get("?deprecated=perhaps").Code; code != http.StatusBadRequest {
-		t.Errorf("deprecated=perhaps: %d", code)
+		Handler(everything(t)).ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet, path, nil))
+		if !strings.Contains(w.Body.String(), "\nbotnode_raft_commit_time_seconds_sum 0.001\n") {
+			t.Errorf("%s lacks raft's metrics", path)
+		}
+		if problems, err := promlint.New(w.Body).Lint(); err != nil || len(problems) > 0 {
+			t.Errorf("%s: %v, %+v", path, err, problems)
+		}
 	}
 }
 
@@ -117,7 +112,6 @@ func TestMetricsAreDescribed(t *testing.T) {
 			t.Errorf("%s is a %s with %v: %s; described as %+v", d.Name, f.GetType(), labels, f.GetHelp(), d)
 		}
 		delete(have, d.Name)
-		delete(have, d.Old)
 	}
 	for name := range have {
 		if strings.HasPrefix(name, prefix) {

@@ -125,7 +125,7 @@ var fieldNames = []string{"ID"}
 // TestOnlyCurrentNamesAreTaught: the manual, the examples and `botnode new` use nothing that is deprecated.
 func TestOnlyCurrentNamesAreTaught(t *testing.T) {
 	a := loadAuthorAPI(t)
-	planted := "`SendIn`, `tb.Guilds()`, `tb.Command`\n```go\nbot.With(x).Command(y, z)\nbotnode.OnTimer(bot, y, z)\n```"
+	planted := "`SendIn`, `c.Guild()`, `tb.Command`\n```go\nbot.With(x).Command(y, z)\nbotnode.OnTimer(bot, y, z)\n```"
 	if found := a.usedInPage(planted); len(found) != 4 {
 		t.Errorf("of four planted names %q are found", found)
 	}

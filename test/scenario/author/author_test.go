@@ -14,7 +14,6 @@ import (
 
 	dgo "github.com/disgoorg/disgo/discord"
 	"github.com/disgoorg/disgo/gateway"
-	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/botnodetest"
@@ -279,7 +278,7 @@ func TestOnUpdateHasTheOldObject(t *testing.T) {
 			})
 		}}
 		tb := simbot.Start(t, f.new)
-		guild := tb.Guilds()[0]
+		guild := tb.GuildIDs()[0]
 		role := func(name string) map[string]any {
 			return map[string]any{"guild_id": guild.String(),
 				"role": map[string]any{"id": "77", "name": name, "permissions": "0"}}
@@ -301,7 +300,7 @@ func TestGatewayFromAnyNode(t *testing.T) {
 		tb := simbot.Start(t, f.new, botnodetest.Nodes(3), botnodetest.Shards(2),
 			botnodetest.Discord(func(o *sim.Options) { o.Members, o.MemberRequestWindow = 30, 300*time.Millisecond }))
 		ctx := bounded(t)
-		guild := snowflake.ID(tb.Guilds()[0])
+		guild := tb.GuildIDs()[0]
 		for i, b := range f.bots {
 			members, err := b.RequestMembers(ctx, guild, botnode.MemberQuery{})
 			must(t, err)

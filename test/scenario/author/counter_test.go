@@ -40,10 +40,9 @@ func TestCommandBehindASlowOneIsDeferred(t *testing.T) {
 			})
 			return b
 		})
-		channel := tb.Channels(tb.Guilds()[0])[0]
-		tb.CommandIn(channel, "ban", nil)
+		tb.Command("ban", nil)
 		tb.Wait("/ban has counted", counted.Load)
-		if tb.CommandIn(channel, "warn", nil).Callback().Type != int(dgo.InteractionResponseTypeDeferredCreateMessage) {
+		if tb.Command("warn", nil).Callback().Type != int(dgo.InteractionResponseTypeDeferredCreateMessage) {
 			t.Error("/warn isn't deferred")
 		}
 		if got := shown(t, tb); !slices.Equal(got, []string{"ban 1", "warn 2 (ephemeral)"}) || tb.KV("case") != "2" {
@@ -74,7 +73,7 @@ func TestPrivateAnswerStaysOutOfAPublicDeferral(t *testing.T) {
 			b.LateInteractions(botnode.InteractionsHandler)
 			return b
 		})
-		tb.CommandIn(tb.Channels(tb.Guilds()[0])[0], "do", nil).Expect("secret")
+		tb.Command("do", nil).Expect("secret")
 		if got, want := shown(t, tb), []string{"secret (ephemeral)"}; !slices.Equal(got, want) {
 			t.Errorf("shown: %q, want %q", got, want)
 		}
@@ -90,7 +89,7 @@ func TestReplyFillsInWhatAnEarlierRunDeferred(t *testing.T) {
 			}
 			return errors.Join(i.Defer(false), errors.New("once more"))
 		}))
-		tb.CommandIn(tb.Channels(tb.Guilds()[0])[0], "do", nil).Expect("sold out")
+		tb.Command("do", nil).Expect("sold out")
 		if got, want := shown(t, tb), []string{"sold out (ephemeral)"}; !slices.Equal(got, want) {
 			t.Errorf("shown: %q, want %q", got, want)
 		}

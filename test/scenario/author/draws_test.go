@@ -70,9 +70,9 @@ func TestTheWinnerIsTheStoredOne(t *testing.T) {
 		tb := simbot.Start(t, func() *botnode.Bot { return giveaways(&drawn) }, botnodetest.Nodes(3),
 			botnodetest.Latency(100*time.Millisecond), botnodetest.Timeout(time.Minute),
 			botnodetest.Discord(func(o *sim.Options) { o.Channels = 50 }))
-		channels := tb.Channels(tb.Guilds()[0])
+		channels := tb.ChannelIDs(tb.GuildIDs()[0])
 		anywhere := func(format string, args ...any) {
-			tb.SayIn(channels[rand.IntN(len(channels))], fmt.Sprintf(format, args...))
+			tb.Users(tb.GuildIDs()[0])[0].In(channels[rand.IntN(len(channels))]).Say(fmt.Sprintf(format, args...))
 		}
 		for i := range names {
 			anywhere("enter %d", i)

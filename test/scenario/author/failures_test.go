@@ -302,10 +302,9 @@ func TestUserErrorWaitsForWhatItHasRead(t *testing.T) {
 		tb := startScenes(t, scenes, func(*botnode.Bot) {})
 		defer release()
 		tb.PutKV("coins", "10")
-		channel := tb.Channels(tb.Guilds()[0])[0]
-		all := map[string]played{"rob": {tb.CommandIn(channel, "rob", nil)}}
+		all := map[string]played{"rob": {tb.Command("rob", nil)}}
 		tb.Wait("the coins are taken", taken.Load)
-		all["buy"] = played{tb.CommandIn(channel, "buy", nil)}
+		all["buy"] = played{tb.Command("buy", nil)}
 		tb.Wait("the buyer has looked", read.Load)
 		all["buy"][0].Callback()
 		release()

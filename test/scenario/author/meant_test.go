@@ -43,7 +43,7 @@ func doBot(f func(*botnode.Interaction) error) func() *botnode.Bot {
 func history(t *testing.T, tb *botnodetest.Cluster) (all []dgo.Message) {
 	t.Helper()
 	tb.Settle()
-	for _, raw := range tb.Discord().History(tb.Channels(tb.Guilds()[0])[0]) {
+	for _, raw := range tb.Discord().History(sim.ID(tb.ChannelIDs(tb.GuildIDs()[0])[0])) {
 		var m dgo.Message
 		must(t, json.Unmarshal(raw, &m))
 		all = append(all, m)
@@ -110,7 +110,7 @@ func TestAnnouncementsAreShownAsMeant(t *testing.T) {
 	} {
 		simtest.Sub(t, name, func(t *testing.T) {
 			tb := simbot.Start(t, doBot(func(i *botnode.Interaction) error { return inTurn(i, c.steps) }))
-			tb.CommandIn(tb.Channels(tb.Guilds()[0])[0], "menu", nil).Expect("menu")
+			tb.Command("menu", nil).Expect("menu")
 			tb.Click("do").Answer()
 			if got, want := shown(t, tb), append([]string{"menu"}, c.want...); !slices.Equal(got, want) {
 				t.Errorf("shown: %q, want %q", got, want)
@@ -126,7 +126,7 @@ func TestAnswersOutliveTheirNode(t *testing.T) {
 			return errors.Join(i.Announce("a"), i.Announce("b"), i.Announce("c"))
 		}), botnodetest.Nodes(3))
 		must(t, tb.Discord().Inject(sim.Fault{Kind: "rest_error", Bucket: "webhooks.execute", Count: 2}))
-		tb.CommandIn(tb.Channels(tb.Guilds()[0])[0], "do", nil)
+		tb.Command("do", nil)
 		tb.Wait("the second answer fails", func() bool { return answered(tb.Discord(), http.StatusBadGateway) == 2 })
 		tb.Kill(tb.Owner(0))
 		if got := slices.Compact(shown(t, tb)); !slices.Equal(got, []string{"a", "b", "c"}) { // a follow-up may repeat

@@ -50,13 +50,13 @@ func TestUsersTextPingsOnlyUsers(t *testing.T) {
 				}
 				return b
 			})
-			user := tb.Members(tb.Guilds()[0])[2]
+			user := tb.Users(tb.GuildIDs()[0])[2]
 			for way := range ways {
-				before, want := len(tb.Pinged()), []string{fmt.Sprintf("<@%d>", user)}
+				before, want := len(tb.Pinged()), []string{fmt.Sprintf("<@%d>", user.ID)}
 				if tt.bot != nil || tt.own != nil && way != "timer" {
 					want = []string{"@everyone", want[0]}
 				}
-				tb.CommandAs(user, 0, way, nil).Answer()
+				user.Command(way, nil).Answer()
 				tb.Wait(way+" pings", func() bool { return len(tb.Pinged()) > before })
 				if got := tb.Pinged()[before:]; !slices.Equal(got, want) {
 					t.Errorf("%s pings %q, want %q", way, got, want)

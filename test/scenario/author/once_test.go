@@ -16,7 +16,6 @@ import (
 
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/botnodetest"
-	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/simbot"
 	"github.com/botnode/botnode/internal/testkit/simtest"
@@ -255,8 +254,8 @@ func TestGatewaySettlesAMessage(t *testing.T) {
 		}, noncesFor(time.Hour))
 		fault := sim.Fault{Kind: "rest_error", Bucket: "messages.create", After: true, Count: 100}
 		must(t, tb.Discord().Inject(fault))
-		channel := tb.Channels(tb.Guilds()[0])[0]
-		tb.CommandIn(channel, "ticket", nil)
+		channel := tb.ChannelIDs(tb.GuildIDs()[0])[0]
+		tb.Command("ticket", nil)
 		tb.Settle()
 		if shown := newsIn(tb, channel); shown != 1 || len(tb.DeadLetters()) > 0 {
 			t.Errorf("shown %d times; dead letters %q", shown, tb.DeadLetters())
@@ -264,6 +263,6 @@ func TestGatewaySettlesAMessage(t *testing.T) {
 	})
 }
 
-func newsIn(tb *botnodetest.Cluster, channel discord.Snowflake) int {
-	return strings.Count(strings.Join(tb.Shown(channel), " "), "news")
+func newsIn(tb *botnodetest.Cluster, channel botnodetest.ID) int {
+	return strings.Count(strings.Join(tb.History(channel), " "), "news")
 }

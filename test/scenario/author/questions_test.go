@@ -54,7 +54,7 @@ func waiter() *botnode.Bot {
 func TestQuestionsOutliveNodes(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		tb := simbot.Start(t, waiter, botnodetest.Nodes(3))
-		users := tb.Members(tb.Guilds()[0])
+		users := tb.Users(tb.GuildIDs()[0])
 		asked, other := users[0], users[1]
 		tb.Command("order", nil).Expect("How many?")
 		for _, id := range tb.Nodes() { // not one of those that run now has seen the question
@@ -62,17 +62,17 @@ func TestQuestionsOutliveNodes(t *testing.T) {
 			tb.Restart(id)
 			tb.Settle()
 		}
-		tb.SayAs(other, 0, "7").ExpectNone()
-		tb.SayAs(asked, 0, "2").Expect("2 tea?")
-		tb.ClickAs(other, "sure/yes").Expect("This is no longer available. Run the command again.")
-		tb.ClickAs(asked, "sure/yes").Expect("Here is 2 tea.")
-		tb.ClickAs(asked, "sure/yes").Expect("This is no longer available. Run the command again.")
-		tb.SayAs(asked, 0, "3").ExpectNone()
+		other.Say("7").ExpectNone()
+		asked.Say("2").Expect("2 tea?")
+		other.Click("sure/yes").Expect("This is no longer available. Run the command again.")
+		asked.Click("sure/yes").Expect("Here is 2 tea.")
+		asked.Click("sure/yes").Expect("This is no longer available. Run the command again.")
+		asked.Say("3").ExpectNone()
 
 		tb.Command("order", nil).Expect("How many?")
 		tb.Advance(59 * time.Minute).ExpectNone()
 		tb.Advance(time.Minute).Expect("No tea, then.")
-		tb.SayAs(asked, 0, "4").ExpectNone()
+		asked.Say("4").ExpectNone()
 		if n := tb.KV("orders"); n != "1" {
 			t.Errorf("%s orders, want 1", n)
 		}
@@ -107,11 +107,11 @@ func quiz() *botnode.Bot {
 func TestAnyoneMayAnswer(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		tb := simbot.Start(t, quiz)
-		users := tb.Members(tb.Guilds()[0])
+		users := tb.Users(tb.GuildIDs()[0])
 		tb.Say("quiz").Expect("2 and 2?").ExpectNone()
-		tb.SayAs(users[1], 0, "5").Expect("Not 5.").ExpectNone()
-		tb.SayAs(users[2], 0, "4").Expect("Yes, user3.").ExpectNone()
-		tb.SayAs(users[0], 0, "4").ExpectNone()
+		users[1].Say("5").Expect("Not 5.").ExpectNone()
+		users[2].Say("4").Expect("Yes, user3.").ExpectNone()
+		users[0].Say("4").ExpectNone()
 	})
 }
 
@@ -176,15 +176,15 @@ func TestMiddlewareIsAroundAnswers(t *testing.T) {
 func TestClicksOnQuestionsOfOthers(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		tb := simbot.Start(t, waiter)
-		users := tb.Members(tb.Guilds()[0])
+		users := tb.Users(tb.GuildIDs()[0])
 		for _, user := range users[:2] {
-			tb.CommandAs(user, 0, "order", nil).Expect("How many?")
-			tb.SayAs(user, 0, "2").Expect("2 tea?")
+			user.Command("order", nil).Expect("How many?")
+			user.Say("2").Expect("2 tea?")
 		}
 		tb.Settle()
 		// the newest message asks the other one
-		tb.ClickAs(users[0], "sure/yes").Expect("This is no longer available. Run the command again.")
-		tb.ClickAs(users[1], "sure/yes").Expect("Here is 2 tea.")
+		users[0].Click("sure/yes").Expect("This is no longer available. Run the command again.")
+		users[1].Click("sure/yes").Expect("Here is 2 tea.")
 		if n := tb.KV("orders"); n != "1" {
 			t.Errorf("%s orders, want 1", n)
 		}

@@ -62,7 +62,7 @@ func TestWhatIsNotRetried(t *testing.T) {
 			return b
 		})
 		tb.Emit("GUILD_MEMBER_ADD", map[string]any{
-			"guild_id": tb.Guilds()[0], "channel_id": tb.Channels(tb.Guilds()[0])[0], "user": map[string]any{"id": "7"},
+			"guild_id": tb.GuildIDs()[0], "channel_id": tb.ChannelIDs(tb.GuildIDs()[0])[0], "user": map[string]any{"id": "7"},
 		})
 		if letters := tb.DeadLetters(); len(letters) == 0 {
 			t.Error("nothing is kept")
@@ -94,12 +94,12 @@ func TestRefusedQuestionEndsUnanswered(t *testing.T) {
 			})
 			return b
 		}, botnodetest.Latency(300*time.Millisecond))
-		guild := tb.Guilds()[0]
-		channel, user := tb.Channels(guild)[0], tb.Members(guild)[0]
+		guild := tb.GuildIDs()[0]
+		channel, user := tb.ChannelIDs(guild)[0], tb.Users(guild)[0]
 		tb.Deny(channel, dgo.PermissionSendMessages)
-		tb.CommandAs(user, channel, "order", nil)
+		user.In(channel).Command("order", nil)
 		tb.Wait("the question is committed", committed.Load)
-		tb.SayAs(user, channel, "nice weather")
+		user.In(channel).Say("nice weather")
 		letters := tb.DeadLetters()
 		if ended, answered := tb.KV("unanswered true"), tb.KV("unanswered false"); ended != "1" || answered != "" ||
 			len(letters) != 1 {
@@ -215,11 +215,11 @@ func TestClosedDMsCostOneRequestEach(t *testing.T) {
 			})
 			return b
 		})
-		guild := tb.Guilds()[0]
-		users := tb.Members(guild)
+		guild := tb.GuildIDs()[0]
+		users := tb.Users(guild)
 		for _, user := range users {
-			tb.User(user).CloseDMs()
-			tb.SayAs(user, tb.Channels(guild)[0], "remind me")
+			user.CloseDMs()
+			user.In(tb.ChannelIDs(guild)[0]).Say("remind me")
 		}
 		letters, requests := tb.DeadLetters(), answered(tb.Discord(), http.StatusForbidden)
 		if told := tb.KV("remind50007"); requests != len(users) || len(letters) != len(users) ||

@@ -90,7 +90,7 @@ func playAll(tb *botnodetest.Cluster, scenes map[string]scene) map[string]played
 	all := make(map[string]played)
 	for name, s := range scenes {
 		if s.click {
-			all[name] = played{tb.CommandIn(tb.Channels(tb.Guilds()[0])[0], name, nil).Expect("menu")}
+			all[name] = played{tb.Command(name, nil).Expect("menu")}
 		}
 	}
 	tb.Settle()
@@ -98,7 +98,7 @@ func playAll(tb *botnodetest.Cluster, scenes map[string]scene) map[string]played
 		if s.click {
 			all[name] = append(all[name], tb.Click(name))
 		} else {
-			all[name] = played{tb.CommandIn(tb.Channels(tb.Guilds()[0])[0], name, nil)}
+			all[name] = played{tb.Command(name, nil)}
 		}
 	}
 	return all
@@ -116,7 +116,7 @@ func playUntilAnswered(tb *botnodetest.Cluster, scenes map[string]scene) map[str
 // left describes the messages of these interactions.
 func (p played) left(history []dgo.Message) (all []string) {
 	for _, m := range history {
-		own := func(s *botnodetest.Sent) bool { return uint64(s.ID()) == uint64(m.InteractionMetadata.ID) }
+		own := func(s *botnodetest.Sent) bool { return uint64(s.DiscordID()) == uint64(m.InteractionMetadata.ID) }
 		if m.InteractionMetadata == nil || !slices.ContainsFunc(p, own) {
 			continue
 		}

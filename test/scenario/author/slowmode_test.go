@@ -30,12 +30,12 @@ func TestLongSlowModeIsARefusal(t *testing.T) {
 			b.OnRefused(func(c *botnode.Context, r botnode.Refusal) error { return c.KV().Add(fmt.Sprint(r.Code), 1) })
 			return b
 		})
-		guild := tb.Guilds()[0]
-		channel, user := tb.Channels(guild)[0], tb.Members(guild)[0]
+		guild := tb.GuildIDs()[0]
+		channel, user := tb.ChannelIDs(guild)[0], tb.Users(guild)[0]
 		tb.Deny(channel, dgo.Permissions(sim.BypassSlowMode))
 		must(t, tb.Discord().SetSlowMode(sim.ID(channel), 6*time.Hour))
 		for _, text := range []string{"reply", "reply", "announce"} {
-			tb.SayAs(user, channel, text)
+			user.In(channel).Say(text)
 		}
 		if letters, told := tb.DeadLetters(), tb.KV("20016"); len(letters) != 2 || told != "2" {
 			t.Errorf("letters %q, told %q times", letters, told)

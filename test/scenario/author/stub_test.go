@@ -26,7 +26,7 @@ func TestAutoDeferKeepsWhatAnEditWouldLose(t *testing.T) {
 				return b
 			})
 			defer close(answers)
-			mention := fmt.Sprintf("<@%d>", tb.Members(tb.Guilds()[0])[2])
+			mention := fmt.Sprintf("<@%d>", tb.Users(tb.GuildIDs()[0])[2].ID)
 			for _, m := range []dgo.MessageCreate{
 				{Content: mention}, {Content: "spoken", TTS: true},
 				{Content: "silent", Flags: dgo.MessageFlagSuppressNotifications}, {Content: "…"},

@@ -93,8 +93,8 @@ func TestTakenBackWhileItRuns(t *testing.T) {
 func TestTimers(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		tb := simbot.Start(t, reminders, botnodetest.Nodes(3))
-		user := tb.Members(tb.Guilds()[0])[0]
-		is := func(text string) string { return fmt.Sprintf("<@%d>: %s", user, text) }
+		user := tb.Users(tb.GuildIDs()[0])[0]
+		is := func(text string) string { return fmt.Sprintf("<@%d>: %s", user.ID, text) }
 		tb.Say("now tea").Expect(is("tea"))
 		tb.Say("24h milk")
 		tb.Say("72h sugar")
