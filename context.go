@@ -59,6 +59,8 @@ type Context struct {
 	failed    bool // this Context reports a failure, after the handler's last run
 	// acknowledged means that a check of the deadline has found that Discord has a first answer.
 	acknowledged bool
+	// hasPendingAnswer means that the run has announced its interaction's first answer, and has returned.
+	hasPendingAnswer bool
 	// knowsItIsFinal is the last result of IsFinal.
 	knowsItIsFinal atomic.Bool
 

@@ -8,6 +8,7 @@ import (
 
 	dgo "github.com/disgoorg/disgo/discord"
 	disgorest "github.com/disgoorg/disgo/rest"
+	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/rest"
@@ -17,8 +18,7 @@ import (
 )
 
 // To defer an interaction is to tell Discord that the answer will come later. This file defers interactions on behalf
-// of their handlers, so that they don't expire while a handler is slow, waits for a retry, or has announced an answer
-// that waits for the commits of other handlers.
+// of their handlers, so that they don't expire while a handler is slow, or waits for a retry.
 
 const (
 	// deferAfter is the age at which an interaction is deferred under AutoDefer, or while its announcement waits.
@@ -148,8 +148,11 @@ func (c *Context) timeToDeferral(limit time.Duration) time.Duration {
 func superseded(err error) bool { return err != nil && !errors.Is(err, shard.ErrNotFresh) }
 
 // endRun cancels the planned deferral at the end of a run. But if the handler will run again on this node and hasn't
-// answered, a deferral stays planned, to cover the wait for that run.
+// answered, a deferral stays planned, to cover the wait for that run. So does that of an announced answer.
 func (c *Context) endRun(h *handler, again bool) {
+	if c.hasPendingAnswer {
+		return
+	}
 	if again && !c.api.Answered() && !c.api.Late() {
 		c.planDeferral(h, nil) // no gate, because the gate of this run closes now
 		return
@@ -162,16 +165,16 @@ func (c *Context) cancelDeferral() (deferred bool) {
 	return c.handler == InteractionsHandler && c.rt.deferrals.Cancel(uint64(c.interactionID()))
 }
 
-// deferIfCommitWaits defers the interaction if the run doesn't commit soon. a is the announced first answer.
-func (c *Context) deferIfCommitWaits(a *announcement) {
-	update := a.Update != nil
-	c.kv.txn.OnDelay(c.timeToDeferral(deferAfter)-c.Age(), func(context.Context) {
-		c.rt.deferrals.Plan(uint64(a.Interaction), 0, func() bool { return c.sendDeferral(update, a.private()) == nil })
-	})
+// sendDeferral defers the event's interaction.
+func (c *Context) sendDeferral(update, private bool) error {
+	return c.sendDeferralOf(c.interactionID(), c.token(), update, private)
 }
 
-// sendDeferral defers the event's interaction. The request doesn't belong to any run of the handler.
-func (c *Context) sendDeferral(update, private bool) error {
+// sendDeferralOf defers an interaction. The request doesn't belong to any run of the handler.
+//
+// It is sent even if the node has lost touch with its leader, since that is when answers are late. Discord takes only
+// one first answer, and whichever node answers later can follow a deferral.
+func (c *Context) sendDeferralOf(id snowflake.ID, token string, update, private bool) error {
 	client, err := c.rt.bot.REST()
 	if err != nil {
 		return err
@@ -181,9 +184,9 @@ func (c *Context) sendDeferral(update, private bool) error {
 		response.Type = dgo.InteractionResponseTypeDeferredCreateMessage
 		response.Data = dgo.MessageCreate{}.WithEphemeral(private)
 	}
-	ctx, cancel := context.WithTimeout(rest.Safe(c.api.Observed(context.Background())), deferTimeout)
+	ctx, cancel := context.WithTimeout(rest.Ungated(rest.Safe(c.api.Observed(context.Background()))), deferTimeout)
 	defer cancel()
-	return client.CreateInteractionResponse(c.interactionID(), c.token(), response, disgorest.WithCtx(ctx))
+	return client.CreateInteractionResponse(id, token, response, disgorest.WithCtx(ctx))
 }
 
 // errDeferred is the error of a first answer that can't follow a deferral.

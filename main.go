@@ -56,7 +56,7 @@ func Program(b *Bot) cli.Program {
 		Handlers: rt, Attach: rt.attach, Lead: rt.lead,
 		Schedules: b.allSchedules(), Timers: b.timerFunctions(),
 		Caches: b.cachePolicies(), CacheIntents: b.cacheIntents(), OldValues: b.oldValueReaders(),
-		OnLive: rt.onLive, OnGone: rt.onGone, Close: rt.close,
+		OnLive: rt.onLive, OnGone: rt.onGone, Flush: rt.deferrals.Flush, Close: rt.close,
 	}}
 	rt.addHooks(&p.Program)
 	return p

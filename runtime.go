@@ -336,6 +336,9 @@ func (rt *runtime) newContext(ctx context.Context, d shard.Delivery, t *drafts.T
 		c.api.BeforeAnswer = c.beforeAnswer
 		c.api.OnAnswer = c.noteReply
 	}
+	if d.Handler == answerer {
+		c.api.BeforeAnswer = c.beforePendingAnswer
+	}
 	return c
 }
 
@@ -369,6 +372,7 @@ func (c *Context) run(h *handler, settled func() error) shard.Outcome {
 		defer c.rt.interactionRuns.remove(c)
 	}
 	err := h.run(c)
+	c.deferIfAnswerHasFailed(err)
 	if e := asUserError(err); e != nil {
 		err = c.handleUserError(e)
 	}

@@ -73,7 +73,7 @@ func (n *Node) openProgram(life context.Context, b *Bot) error {
 	}
 }
 
-// finishPrograms runs the programs' Finish functions, the last program's first.
+// finishPrograms runs the programs' Flush and Finish functions, the last program's first.
 func (n *Node) finishPrograms() error {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -81,6 +81,9 @@ func (n *Node) finishPrograms() error {
 		cancel()
 	}
 	for _, b := range slices.Backward(n.o.Bots) {
+		if b.Flush != nil && !n.killed {
+			b.Flush()
+		}
 		if b.Finish != nil {
 			b.Finish(ctx)
 		}

@@ -73,6 +73,9 @@ type Program struct {
 	// Open, if set, is called once, when the node has caught up with its cluster. The node gets no shards, locks or
 	// events before it has returned. Its context ends with the node, and its error is fatal.
 	Open func(context.Context) error
+	// Flush, if set, is called when the node's handlers have stopped and it can still send requests, but not after
+	// Kill. It must return within seconds.
+	Flush func()
 	// Finish, if set, is called when the node's handlers have stopped and it can still write to the log. After Kill
 	// its context has ended.
 	Finish func(context.Context)

@@ -113,6 +113,7 @@ const (
 	nonceKey
 	sequenceKey
 	safeKey
+	ungatedKey
 	callerRetriesKey
 	withoutBotTokenKey
 	waitKey
@@ -145,6 +146,18 @@ func WithNonceKey(ctx context.Context, key string) context.Context {
 // second one does no harm, as with a nonce and enforce_nonce in the body.
 func Safe(ctx context.Context) context.Context {
 	return context.WithValue(ctx, safeKey, true)
+}
+
+// Ungated returns a context whose requests are sent whatever Options.Gate says. The caller vouches that such a request
+// does no harm even if another node has taken its work over.
+func Ungated(ctx context.Context) context.Context {
+	return context.WithValue(ctx, ungatedKey, true)
+}
+
+// isUngated is true under Ungated.
+func isUngated(ctx context.Context) bool {
+	ungated, _ := ctx.Value(ungatedKey).(bool)
+	return ungated
 }
 
 // isSafe is true under Safe.

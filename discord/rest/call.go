@@ -203,7 +203,7 @@ func (c *call) allowed() error {
 	if c.route.Method == http.MethodGet || c.route.Method == http.MethodHead {
 		return nil
 	}
-	if c.t.opts.Gate != nil {
+	if c.t.opts.Gate != nil && !isUngated(c.original.Context()) {
 		if err := c.t.opts.Gate(c.original.Context()); err != nil {
 			return err
 		}

@@ -96,6 +96,13 @@ func discordGuards() []guard {
 			pkg:  "test/scenario/author", test: "TestAnInteractionThatExpiresDuringItsRunTakesNoEffect",
 		},
 		{
+			name: "expiry/stall", protects: "A command whose commit outlasts a stall doesn't fail for its user.",
+			file: "deferral.go",
+			cut:  "rest.Ungated(rest.Safe(",
+			with: "rest.Safe(rest.Safe(",
+			pkg:  "test/scenario/author", test: "TestNoFailedCommandCommitsWhenTheMajorityStalls",
+		},
+		{
 			name: "expiry/clock", protects: "A clock that is behind doesn't make an expired command look new.",
 			file: "internal/events/deferral/distance.go",
 			cut:  "at.Sub(id.Time()) - d.ClockLead + d.Uncertainty",

@@ -13,9 +13,6 @@ const maxRecomputes = 100
 // settle waits until t can follow the transactions that must commit before it, and returns the outcome that t commits.
 // It returns false if the handler has to run again.
 func (t *Txn) settle(ctx context.Context) (shard.Outcome, bool) {
-	t.unwatchCommit()
-	stop := t.startDelayTimer(ctx, minDelay)
-	defer stop()
 	var wait longWait
 	defer wait.end()
 	for tries := 0; ; {
@@ -25,13 +22,11 @@ func (t *Txn) settle(ctx context.Context) (shard.Outcome, bool) {
 			return shard.Outcome{Err: err}, true
 		}
 		if keyToClaim != "" {
-			t.watchCommit(ctx)
 			return t.claimOutcome(keyToClaim), true
 		}
 		changed := t.d.changed()
 		out, first, ok := t.prepareCommit() // first is a transaction that t has to wait for
 		if ok {
-			t.watchCommit(ctx)
 			return out, true
 		}
 		if first != nil {
@@ -46,7 +41,6 @@ func (t *Txn) settle(ctx context.Context) (shard.Outcome, bool) {
 			return shard.Outcome{Err: err}, true
 		case first != nil: // it may be able to commit now
 		case tries == maxRecomputes || !t.recompute():
-			stop() // rerun has timers of its own
 			wait.end()
 			return t.rerun(ctx)
 		default:
@@ -57,7 +51,6 @@ func (t *Txn) settle(ctx context.Context) (shard.Outcome, bool) {
 
 // rerun is the Settle function of a transaction whose handler has to run again.
 func (t *Txn) rerun(ctx context.Context) (shard.Outcome, bool) {
-	defer t.startDelayTimer(ctx, minDelay)()
 	t.withdraw()
 	t.reportRerun()
 	if err := t.d.awaitRerun(ctx, t); err != nil {

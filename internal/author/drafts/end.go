@@ -48,6 +48,13 @@ func (d *Drafts) dropApplied() {
 	}
 }
 
+// maxBlockLimit bounds how long the rerun of a slow handler may hold up the commits behind it.
+const maxBlockLimit = time.Minute
+
+// blockLimit returns how long a running transaction may hold up the commits behind it. A handler whose earlier run was
+// discarded gets twice as long as that run took, up to maxBlockLimit, so that it can finish this time.
+func (t *Txn) blockLimit() time.Duration { return max(t.d.blockLimit, min(2*t.wasted, maxBlockLimit)) }
+
 // predecessor is a transaction that has to commit before another one.
 type predecessor struct {
 	txn *Txn

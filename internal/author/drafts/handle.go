@@ -213,7 +213,6 @@ func (t *Txn) outcome() shard.Outcome {
 }
 
 func (t *Txn) end(committed bool) {
-	t.unwatchCommit()
 	t.d.end(t, committed)
 	if committed && t.OnCommit != nil {
 		t.OnCommit()

@@ -48,7 +48,6 @@ type runState struct {
 	begun   time.Time
 	took    time.Duration // set when the handler returns
 	wasted  time.Duration // the longest of the handler's discarded runs at this entry
-	onDelay *delayHook    // see OnDelay
 }
 
 // markCommitting records that the transaction's commit is about to be proposed.

@@ -25,12 +25,22 @@ type deferral struct {
 	send       func() (accepted bool)
 	done       chan struct{} // nil until send is called; closed when send has returned
 	accepted   bool
+	isOwed     bool // see Owe
 }
 
 // Plan arranges for send to be called after wait, unless Cancel comes first. If the interaction has a plan already,
 // send replaces that plan's function, and the earlier of the two times holds. Plan returns true if it comes too late,
 // because a deferral has already been sent.
 func (d *Deferrals) Plan(id uint64, wait time.Duration, send func() (accepted bool)) (sent bool) {
+	return d.plan(id, wait, send, false)
+}
+
+// Owe is Plan for a deferral that has to be sent even if the node stops first: see Flush.
+func (d *Deferrals) Owe(id uint64, wait time.Duration, send func() (accepted bool)) {
+	d.plan(id, wait, send, true)
+}
+
+func (d *Deferrals) plan(id uint64, wait time.Duration, send func() (accepted bool), isOwed bool) (sent bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.closed {
@@ -56,6 +66,7 @@ func (d *Deferrals) Plan(id uint64, wait time.Duration, send func() (accepted bo
 	default:
 		x.send = send
 	}
+	x.isOwed = isOwed
 	return false
 }
 
@@ -66,9 +77,13 @@ func (d *Deferrals) fire(id uint64, x *deferral) {
 		return
 	}
 	x.done = make(chan struct{})
-	defer close(x.done)
 	d.mu.Unlock()
+	d.send(id, x)
+}
 
+// send sends a deferral whose done the caller has set, and records the outcome.
+func (d *Deferrals) send(id uint64, x *deferral) {
+	defer close(x.done)
 	accepted := x.send()
 
 	d.mu.Lock()
@@ -118,6 +133,36 @@ func (d *Deferrals) Cancel(id uint64) (deferred bool) {
 	}
 	<-x.done
 	return x.accepted
+}
+
+// Flush sends the deferrals of Owe at once. It waits for their outcomes, but not longer than Discord would.
+func (d *Deferrals) Flush() {
+	limit := time.After(AnswerWindow)
+	for _, done := range d.sendOwed() {
+		select {
+		case <-done:
+		case <-limit:
+			return
+		}
+	}
+}
+
+// sendOwed begins to send the owed deferrals that are only planned, and returns the done of all owed ones.
+func (d *Deferrals) sendOwed() (done []<-chan struct{}) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for id, x := range d.all {
+		if !x.isOwed {
+			continue
+		}
+		if x.done == nil {
+			x.timer.Stop()
+			x.done = make(chan struct{})
+			go d.send(id, x)
+		}
+		done = append(done, x.done)
+	}
+	return done
 }
 
 // Close drops all plans, and takes no new ones.

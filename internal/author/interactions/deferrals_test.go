@@ -43,6 +43,30 @@ func TestDeferralIsSentOnceAtItsEarliestTime(t *testing.T) {
 	})
 }
 
+func TestFlushSendsOnlyWhatIsOwed(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var d Deferrals
+		defer d.Close()
+		var sent atomic.Int32
+		send := func() bool {
+			<-time.After(time.Second)
+			sent.Add(1)
+			return true
+		}
+		d.Owe(1, 0, send)
+		d.Owe(2, time.Minute, send)
+		d.Owe(3, time.Minute, send)
+		d.Plan(4, time.Minute, send)
+		d.Cancel(3)
+		synctest.Wait() // the first is on its way
+		d.Flush()
+		if n := sent.Load(); n != 2 || !d.Cancel(1) || !d.Cancel(2) {
+			t.Errorf("%d deferrals were sent, want the first two", n)
+		}
+	})
+}
+
 func TestExcusedTimeDelaysADeferral(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {

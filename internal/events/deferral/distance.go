@@ -53,9 +53,21 @@ func (d Distance) Age(id discord.Snowflake, at time.Time) time.Duration {
 // IsSurelyOpen reports whether a first answer that is sent at a time of the node's clock arrives in time, however wrong
 // that clock is.
 func (d Distance) IsSurelyOpen(id discord.Snowflake, at time.Time) bool {
-	mostAge := at.Sub(id.Time()) - d.ClockLead + d.Uncertainty
+	mostAge := d.mostAge(id, at)
 	// An id from the future shows that the measurement is outdated, as after the machine was suspended.
 	return d.Measured && mostAge > -margin && mostAge < AnswerWindow-margin
+}
+
+// SurelyOpenFor returns for how long after a time of the node's clock IsSurelyOpen stays true. The result may be
+// negative.
+func (d Distance) SurelyOpenFor(id discord.Snowflake, at time.Time) time.Duration {
+	return AnswerWindow - margin - d.mostAge(id, at)
+}
+
+// mostAge returns how old the interaction may be when a request reaches Discord that is sent at a time of the node's
+// clock.
+func (d Distance) mostAge(id discord.Snowflake, at time.Time) time.Duration {
+	return at.Sub(id.Time()) - d.ClockLead + d.Uncertainty
 }
 
 // IsProbablyOpen is IsSurelyOpen, but trusts a clock that no response has proved wrong.

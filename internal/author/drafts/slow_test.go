@@ -1,7 +1,6 @@
 package drafts
 
 import (
-	"context"
 	"fmt"
 	"sync"
 	"testing"
@@ -26,17 +25,15 @@ type cases struct {
 	all sync.WaitGroup
 
 	mu      sync.Mutex
-	told    map[uint64]int64     // the last number that each event's user was told
-	asked   map[uint64]time.Time // when each quick event came
-	delayed map[time.Time]bool   // the quick events that were reported as delayed, by when that was due
-	slow    int                  // runs of slow handlers
-	longest time.Duration        // the longest time to the commit of a quick one that wasn't reported
+	told    map[uint64]int64 // the last number that each event's user was told
+	slow    int              // runs of slow handlers
+	longest time.Duration    // the longest time to the commit of a quick one
 }
 
 // newCases has the handlers "slow", which defers, counts, works and edits its answer; "loud", which also posts its
 // number before the work; "reply", which posts it and is done; and "quick", which announces it.
 func newCases(t *testing.T, count func(*Txn) (int64, error), work time.Duration) *cases {
-	x := &cases{told: map[uint64]int64{}, asked: map[uint64]time.Time{}, delayed: map[time.Time]bool{}}
+	x := &cases{told: map[uint64]int64{}}
 	tell := func(c *call, n int64) {
 		x.mu.Lock()
 		defer x.mu.Unlock()
@@ -79,20 +76,9 @@ func newCases(t *testing.T, count func(*Txn) (int64, error), work time.Duration)
 		return post(c, n)
 	}})
 	x.handlers["quick"] = func(c *call) error {
-		x.mu.Lock()
-		if _, again := x.asked[c.Position()]; !again {
-			x.asked[c.Position()] = time.Now()
-		}
-		due := x.asked[c.Position()].Add(time.Second)
-		x.mu.Unlock()
 		n, err := count(c.KV())
 		c.KV().DependOnUpdates()
 		tell(c, n)
-		c.KV().OnDelay(time.Until(due), func(context.Context) {
-			x.mu.Lock()
-			defer x.mu.Unlock()
-			x.delayed[due] = true
-		})
 		return err
 	}
 	return x
@@ -108,7 +94,7 @@ func (x *cases) start(after time.Duration, name string) {
 		}
 		x.mu.Lock()
 		defer x.mu.Unlock()
-		if name == "quick" && !x.delayed[begun.Add(time.Second)] {
+		if name == "quick" {
 			x.longest = max(x.longest, time.Since(begun))
 		}
 	})
@@ -134,12 +120,12 @@ func (x *cases) finish(n int) {
 
 func TestDelayedCommitBehindSlowOnes(t *testing.T) {
 	for name, c := range map[string]struct {
-		before        []string
-		runs, delayed int
+		before []string
+		runs   int
 	}{
-		"one":                        {before: []string{"slow"}, runs: 1, delayed: 1},
-		"several":                    {before: []string{"slow", "loud", "slow"}, runs: 3, delayed: 1},
-		"a reply has built on it":    {before: []string{"slow", "reply"}, runs: 1, delayed: 1},
+		"one":                        {before: []string{"slow"}, runs: 1},
+		"several":                    {before: []string{"slow", "loud", "slow"}, runs: 3},
+		"a reply has built on it":    {before: []string{"slow", "reply"}, runs: 1},
 		"a reply is quick by itself": {before: []string{"reply"}},
 	} {
 		for way, count := range counts {
@@ -153,8 +139,9 @@ func TestDelayedCommitBehindSlowOnes(t *testing.T) {
 					}
 					x.start(at, "quick")
 					x.finish(len(c.before) + 1)
-					if x.slow != c.runs || len(x.delayed) != c.delayed || x.longest > 300*time.Millisecond {
-						t.Errorf("%d slow runs, %d delayed, committed after %v", x.slow, len(x.delayed), x.longest)
+					hasWaited := x.longest > 300*time.Millisecond
+					if x.slow != c.runs || hasWaited != (c.runs > 0) {
+						t.Errorf("%d slow runs, committed after %v", x.slow, x.longest)
 					}
 				})
 			})
@@ -179,25 +166,11 @@ func TestSlowTxnIsNotStarved(t *testing.T) {
 						x.start(time.Duration(i+1)*390*time.Millisecond, "quick")
 					}
 					x.finish(n + 1)
-					if x.slow != runs || x.longest > time.Second+50*time.Millisecond {
-						t.Errorf("%d slow runs; a user heard nothing for %v", x.slow, x.longest)
+					if x.slow != runs {
+						t.Errorf("%d slow runs, want %d", x.slow, runs)
 					}
 				})
 			})
 		}
 	}
-}
-
-// A link is proposed at once, so all of its wait comes after the proposal.
-func TestSlowCommitOfAChainIsReportedAsDelayed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		x := newCases(t, counts["increment"], 0)
-		x.commit = 4 * time.Second
-		x.start(0, "quick")
-		x.start(time.Millisecond, "quick")
-		x.finish(2)
-		if len(x.delayed) != 2 {
-			t.Errorf("%d of 2 commits were reported as delayed", len(x.delayed))
-		}
-	})
 }
