@@ -100,7 +100,7 @@ func Bot(b *fsm.Bot, reports map[string]Report, s *fsm.State) (api.Bot, []api.Sh
 // within half a minute.
 func deferred(e *fsm.Entry) bool {
 	age := time.Now().UnixMilli() - e.At
-	return e.Type == discord.EventInteractionCreate && e.Attempts == 0 && age > 30_000 && age < fsm.InteractionLife
+	return e.Type == discord.EventInteractionCreate && age > 30_000 && age < fsm.InteractionLife
 }
 
 // OwnerReport returns what the owner of a shard reports of it.

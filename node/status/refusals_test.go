@@ -25,7 +25,7 @@ func TestDeferredInteractionsDontLag(t *testing.T) {
 	ago := func(d time.Duration) int64 { return time.Now().Add(-d).UnixMilli() }
 	for e, want := range map[*fsm.Entry]bool{
 		{Type: discord.EventInteractionCreate, At: ago(5 * time.Minute)}:              true,
-		{Type: discord.EventInteractionCreate, At: ago(5 * time.Minute), Attempts: 1}: false,
+		{Type: discord.EventInteractionCreate, At: ago(5 * time.Minute), Attempts: 1}: true, // its node has restarted
 		{Type: discord.EventInteractionCreate, At: ago(16 * time.Minute)}:             false,
 		{Type: discord.EventMessageCreate, At: ago(5 * time.Minute)}:                  false,
 	} {

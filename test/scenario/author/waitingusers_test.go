@@ -82,3 +82,19 @@ func TestStatusNamesTheCommandsThatHang(t *testing.T) {
 		}
 	})
 }
+
+func TestADeferredCommandThatOutlivesARestartIsNoLag(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		c := start(t, hangingBot(nil), setup{})
+		c.ctx = t.Context() // the command outlasts the cluster's own
+		c.interact(sim.Interact{Name: "report"})
+		c.pass(5 * time.Second)
+		c.restart("joe")
+		for _, after := range []time.Duration{90 * time.Second, 12 * time.Minute} {
+			c.pass(after)
+			if st := c.status(); st.Health != "ok" || c.problem("commands_wait").Code == "" {
+				t.Errorf("after another %v the cluster is %s: %+v", after, st.Health, st.Problems)
+			}
+		}
+	})
+}
