@@ -33,6 +33,8 @@ type Collector struct {
 	// Others gets the records of the events that a lost node has interrupted, if this node has reported them.
 	Others story.Recorder
 
+	counted countedEvents
+
 	mu      sync.Mutex               // guards pending and selves
 	pending map[string]fsm.ErrorList // by bot
 	// selves are the bots' own user ids. They are copied from the state, for whose lock Record must not wait.
@@ -47,7 +49,11 @@ type Collector struct {
 func (c *Collector) Record(r *story.Record) {
 	for i := range r.Runs {
 		for _, f := range failuresOf(&r.Runs[i]) {
-			c.add(r.Event.Bot, c.groupOf(f, r, &r.Runs[i]))
+			g := c.groupOf(f, r, &r.Runs[i])
+			if c.counted.hasCounted(g.ID, &r.Event, &r.Runs[i]) {
+				g.Count = 0
+			}
+			c.add(r.Event.Bot, g)
 		}
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/botnodetest"
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/testkit/simbot"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -311,6 +312,32 @@ func TestUserErrorWaitsForWhatItHasRead(t *testing.T) {
 		checkScenes(t, tb, scenes, all)
 		if coins := tb.KV("coins"); coins != "3" {
 			t.Errorf("%s coins are left", coins)
+		}
+	})
+}
+
+func TestErrorsCountCommandsAndNotAttempts(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		c := start(t, payBot(func(i *botnode.Interaction) error {
+			if i.Attempt() == 1 {
+				return errors.New("the connection was reset")
+			}
+			return errors.New("the database is down")
+		}), setup{})
+		const commands = 7
+		for range commands {
+			c.interact(payments[0])
+		}
+		c.wantCount("paid", 0)
+		c.pass(2 * time.Second) // a node reports once a second
+		groups := read(c, (*fsm.Bot).Errors)
+		if len(groups) != 2 {
+			t.Fatalf("%d groups, want 2", len(groups))
+		}
+		for _, g := range groups {
+			if g.Count != commands {
+				t.Errorf("%q is counted %d times for %d commands", g.Text, g.Count, commands)
+			}
 		}
 	})
 }
