@@ -56,8 +56,11 @@ func (c *Context) planDeferral(h *handler, gate func() error) {
 		return
 	}
 	after := deferral.After
-	if h.autoDefer {
+	switch {
+	case h.autoDefer:
 		after = deferAfter
+	case c.hasOpenedModal():
+		after = deferral.Latest
 	}
 	update, private := c.kindOfDeferral(h)
 	wait := max(c.timeToDeferral(after)-age, minRunBeforeDefer)

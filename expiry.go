@@ -67,6 +67,9 @@ func (c *Context) checkDeadlineBeforeRun(h *handler) error {
 	if hasWaitedTooLong && !c.isRerunWithValidToken() {
 		return errExpired // the id's time agrees, so Discord needn't be asked, and a backlog is dropped quickly
 	}
+	if c.rt.distance().IsProbablyOpen(c.idAndTime()) && c.hasOpenedModal() {
+		return nil // a deferral would cost the user the command, so less proof is needed
+	}
 	return c.proveAnswer(h)
 }
 

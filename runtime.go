@@ -373,6 +373,7 @@ func (c *Context) run(h *handler, settled func() error) shard.Outcome {
 	}
 	err := h.run(c)
 	c.deferIfAnswerHasFailed(err)
+	c.recordModal()
 	if e := asUserError(err); e != nil {
 		err = c.handleUserError(e)
 	}

@@ -1,7 +1,9 @@
 package author
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -130,4 +132,39 @@ func TestErrorsSayThatAnExpiredCommandHasCommitted(t *testing.T) {
 			return isTold
 		})
 	})
+}
+
+// formBot has the command "form", which opens a modal after some work.
+func formBot(work time.Duration) func() *botnode.Bot {
+	return func() *botnode.Bot {
+		b := botnode.New()
+		botnode.Slash(b, "form", "x", func(i *botnode.Interaction, _ struct{}) error {
+			if err := cmp.Or(pause.For(i, work), i.KV().Add("opened", 1)); err != nil {
+				return err
+			}
+			return i.Modal(dgo.NewModalCreate("form", "Form").AddLabel("Name", dgo.NewShortTextInput("name")))
+		})
+		return b
+	}
+}
+
+// TestAModalOpensAfterAnOutage has commands whose age a new process can't tell from Discord's first response.
+func TestAModalOpensAfterAnOutage(t *testing.T) {
+	for _, work := range []time.Duration{0, 300 * time.Millisecond} {
+		simtest.Sub(t, fmt.Sprint("work ", work), func(t *testing.T) {
+			c := start(t, formBot(work), setup{})
+			c.interact(sim.Interact{Name: "form"})
+			c.wantCount("opened", 1)
+			for i := range 4 {
+				// The doubt depends on the part of a second in which the process gets its response.
+				nextSecond := time.Now().Truncate(time.Second).Add(time.Second)
+				c.pass(time.Until(nextSecond) + time.Duration(i)*time.Second/4)
+				c.restart("joe")
+				c.settle()
+				c.interactLate(sim.Interact{Name: "form"}, 2200)
+				c.pass(5 * time.Second)
+				c.wantCount("opened", i+2)
+			}
+		})
+	}
 }

@@ -68,10 +68,12 @@ func (c *cluster) payEachWay() {
 	}
 }
 
-// payLate runs the command, and has the gateway hold it and the events behind it for so many milliseconds.
-func (c *cluster) payLate(ms int) {
+func (c *cluster) payLate(ms int) { c.interactLate(payments[0], ms) }
+
+// interactLate has the gateway hold an interaction and the events behind it for so many milliseconds.
+func (c *cluster) interactLate(in sim.Interact, ms int) {
 	c.inject(sim.Fault{Kind: "delay", MS: ms})
-	c.interact(payments[0])
+	c.interact(in)
 	c.pass(time.Millisecond)
 	c.inject(sim.Fault{Kind: "clear"})
 }
