@@ -134,7 +134,7 @@ func (c *cluster) environment(n *node) []string {
 		variables = append(variables, testbot.ClockFile+"="+n.clock)
 	}
 	if !c.r.o.worker {
-		variables = append(variables, testbot.HasCommands+"=1")
+		variables = append(variables, testbot.HasCommands+"="+n.ID)
 	}
 	return variables
 }

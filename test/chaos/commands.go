@@ -44,6 +44,9 @@ type commands struct {
 func (c *commands) run(ctx context.Context) {
 	rng := rand.New(rand.NewPCG(c.r.o.seed, 5))
 	names := []string{testbot.QuickCommand, testbot.SlowCommand, testbot.DrawCommand, testbot.DrawCommand}
+	if !c.r.o.worker {
+		names = append(names, testbot.BusyCommand)
+	}
 	for n := 1; sleep(c.r.done, commandEvery) && ctx.Err() == nil; n++ {
 		if c.r.isIdle() {
 			continue

@@ -11,8 +11,8 @@ import (
 	"github.com/botnode/botnode/internal/testkit/testbot"
 )
 
-// judgeExpired checks that no handler in Go has taken effect for a command that had expired when its run began. A run
-// that began in time may commit, and a fault then keep its announced answer from Discord.
+// judgeExpired checks that no handler in Go has taken effect for a command that had expired when its run began.
+// judgeFailedCommits is for the runs that began in time.
 func (c *commands) judgeExpired(ctx context.Context) {
 	acknowledged := c.acknowledged()
 	beginnings := c.r.keys(ctx, testbot.BeganPrefix)

@@ -130,6 +130,7 @@ func (r *run) judge(ctx context.Context) {
 	} else {
 		r.commands.judge(r.commands.storedEffects(ctx))
 		r.commands.judgeExpired(ctx)
+		r.commands.judgeFailedCommits(ctx)
 	}
 	r.liveness()
 	r.judgeSickTimes()
@@ -233,7 +234,7 @@ func (r *run) store(ctx context.Context, n *node, want *tally.Want) {
 	items = slices.DeleteFunc(items, func(it api.KVItem) bool {
 		judgedElsewhere := []string{
 			historyPrefix, clockPrefix, markPrefix, orderPrefix, commandPrefix, "botnode/timer/distant/", ballastKey,
-			testbot.BeganPrefix, testbot.TicketPrefix,
+			testbot.BeganPrefix, testbot.RanOnPrefix, testbot.TicketPrefix,
 		}
 		return slices.ContainsFunc(judgedElsewhere, func(prefix string) bool {
 			return strings.HasPrefix(it.Key, prefix)

@@ -10,7 +10,8 @@ import (
 	"github.com/botnode/botnode/internal/base/pause"
 )
 
-// HasCommands names the variable that gives Tally its slash commands, if it isn't empty.
+// HasCommands names the variable that gives Tally its slash commands, if it isn't empty. Its value names the node
+// in the keys of RanOnPrefix.
 const HasCommands = "TALLYBOT_COMMANDS"
 
 // The names of Tally's slash commands. Each has the option n, adds 1 to the key command/N, and answers "answer N" in
@@ -18,6 +19,8 @@ const HasCommands = "TALLYBOT_COMMANDS"
 const (
 	// QuickCommand announces its answer.
 	QuickCommand = "quick"
+	// BusyCommand announces its answer after some work, during which a fault may begin.
+	BusyCommand = "busy"
 	// SlowCommand takes longer than Discord waits, so botnode defers it.
 	SlowCommand = "slow"
 	// DrawCommand answers from inside a step, and then sends "follow-up N". It often runs again after a conflict.
@@ -27,6 +30,12 @@ const (
 // BeganPrefix begins the key in which a command stores when the run that took effect began, in Unix milliseconds.
 const BeganPrefix = "began/"
 
+// RanOnPrefix begins the key in which a command stores the node of the run that took effect.
+const RanOnPrefix = "ran-on/"
+
+// busyTime is how long BusyCommand takes. It ends before botnode would defer it.
+const busyTime = 1500 * time.Millisecond
+
 // SlowCommandTime is how long SlowCommand takes.
 const SlowCommandTime = 3500 * time.Millisecond
 
@@ -35,7 +44,7 @@ const drawTime = 700 * time.Millisecond
 
 type commandOptions struct{ N int }
 
-func addCommands(b *botnode.Bot, patience botnode.Option) {
+func addCommands(b *botnode.Bot, node string, patience botnode.Option) {
 	add := func(name string, handle func(i *botnode.Interaction, n int) error) {
 		botnode.Slash(b, name, "A command of the tests", func(i *botnode.Interaction, o commandOptions) error {
 			if err := i.KV().Add("command/"+strconv.Itoa(o.N), 1); err != nil {
@@ -45,11 +54,18 @@ func addCommands(b *botnode.Bot, patience botnode.Option) {
 			if err := i.KV().Put(BeganPrefix+strconv.Itoa(o.N), began); err != nil {
 				return err
 			}
+			if err := i.KV().Put(RanOnPrefix+strconv.Itoa(o.N), []byte(node)); err != nil {
+				return err
+			}
 			return handle(i, o.N)
 		}, patience)
 	}
-	add(QuickCommand, func(i *botnode.Interaction, n int) error {
-		return i.AnnounceMessage(botnode.Text("answer %d", n).WithEphemeral(true))
+	add(QuickCommand, announceAnswer)
+	add(BusyCommand, func(i *botnode.Interaction, n int) error {
+		if err := pause.For(i, busyTime); err != nil {
+			return err
+		}
+		return announceAnswer(i, n)
 	})
 	add(SlowCommand, func(i *botnode.Interaction, n int) error {
 		if err := pause.For(i, SlowCommandTime); err != nil {
@@ -58,6 +74,10 @@ func addCommands(b *botnode.Bot, patience botnode.Option) {
 		return i.RespondEphemeral(fmt.Sprint("answer ", n))
 	})
 	add(DrawCommand, draw)
+}
+
+func announceAnswer(i *botnode.Interaction, n int) error {
+	return i.AnnounceMessage(botnode.Text("answer %d", n).WithEphemeral(true))
 }
 
 func draw(i *botnode.Interaction, n int) error {

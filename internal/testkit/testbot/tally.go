@@ -77,8 +77,8 @@ var Tally = Bot{"tally", func(p *Process) *botnode.Bot {
 			on(name, "ticket", func(c *botnode.Context, m message) error { return drawTicket(c, m, name) })
 		}
 	}
-	if p.Getenv(HasCommands) != "" {
-		addCommands(b, patience)
+	if node := p.Getenv(HasCommands); node != "" {
+		addCommands(b, node, patience)
 	}
 	return b
 }}
