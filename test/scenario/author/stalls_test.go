@@ -1,6 +1,7 @@
 package author
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -146,4 +147,52 @@ func TestAHealthyCommandTakesOneRequest(t *testing.T) {
 			}
 		})
 	}
+}
+
+// TestAnAnswerThatFailsIsDeferred has a node lose its leader while it waits to send an answer again.
+func TestAnAnswerThatFailsIsDeferred(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		c := startApart(t, payBot(atOnce), false)
+		c.interact(payments[0]) // the node learns Discord's time
+		c.wantPaid(1)
+		c.inject(sim.Fault{Kind: "rest_delay", MS: 1500})
+		c.inject(sim.Fault{Kind: "rest_error", Bucket: "interactions.callback", Count: 1})
+		c.interact(payments[0])
+		c.pass(400 * time.Millisecond)
+		c.inject(sim.Fault{Kind: "rest_delay"})
+		heal := c.cutNodes()
+		c.pass(stall)
+		heal()
+		c.wantPaidAsAnswered()
+		c.wantPaid(2)
+	})
+}
+
+// TestAStoppingNodeSendsTheDeferralsThatItOwes has the node end before those are due, with a commit that its leader
+// has and it hasn't heard of.
+func TestAStoppingNodeSendsTheDeferralsThatItOwes(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		var c *cluster
+		var once sync.Once
+		heal := make(chan func(), 1)
+		c = startApart(t, payBot(func(*botnode.Interaction) error {
+			own := []int{slices.Index(c.Nodes(), c.firstOwner())}
+			deafness := memnet.Fault{From: machines, To: own, Link: memnet.Link{Cut: true}}
+			once.Do(func() { heal <- c.Net().Break(deafness) })
+			return nil
+		}), false)
+		owner := c.firstOwner()
+		leader, _ := c.leader()
+		c.Kill(c.nodesBut(leader, owner)[0])
+		c.interact(payments[0])
+		c.pass(200 * time.Millisecond)
+		ended, cancel := context.WithCancel(c.ctx)
+		cancel()
+		_ = c.Stop(ended, owner) // it reports that the hand-over was cut short
+		c.pass(stall)
+		(<-heal)()
+		must(t, c.Restart(c.ctx, owner))
+		c.wantPaidAsAnswered()
+		c.wantPaid(1)
+	})
 }
