@@ -34,6 +34,7 @@ func (c *Context) recordModal() {
 	}
 	ctx, cancel := context.WithTimeout(c, recordModalTimeout)
 	defer cancel()
-	record := &fsm.AddHistory{Bot: c.rt.name, Command: deferral.Parse(c.entry.Raw).Command, History: deferral.OpenedModal}
+	command := deferral.Parse(c.entry.Raw).Command
+	record := &fsm.AddHistory{Bot: c.rt.name, Command: command, History: deferral.OpenedModal}
 	_, _ = n.Command(ctx, record) // if that fails, the command's next use repeats it
 }

@@ -37,8 +37,8 @@ func (m *Manager) freshUntil() protocol.Time {
 // Quiet stops this node from acting: it is never fresh again, whatever a leader answers. It doesn't block.
 func (m *Manager) Quiet() { m.quiet.Store(true) }
 
-// Fresh reports whether a leader has answered this node recently. A node that is not fresh writes nothing to Discord
-// and starts no handler.
+// Fresh reports whether a leader has answered this node recently. A node that is not fresh starts no handler, and
+// writes nothing to Discord but the deferrals of interactions that it has begun.
 func (m *Manager) Fresh() bool { return m.now() < m.freshUntil() }
 
 // freshLoop keeps asking the leader whether it still leads: five times per Timing.Fresh, and ten times as often while

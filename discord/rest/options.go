@@ -60,7 +60,8 @@ type Options struct {
 	// Off is called before any request, of any method, goes on the wire. Its error fails the request. May be nil.
 	Off func() error
 	// Gate is called right before each write (anything but GET and HEAD) is sent. If it returns an error, the request
-	// fails without being sent. That keeps a node which has lost contact with its cluster from writing.
+	// fails without being sent. That keeps a node which has lost contact with its cluster from writing. It isn't called
+	// under [Ungated].
 	Gate func(context.Context) error
 	// OnAnswer, if set, is called for each request that went on the wire, retries included. It gets the
 	// answer's status (0 if none came), the time from sending to the answer's headers, and the time spent

@@ -28,6 +28,7 @@ var searchedGuards = []searchedGuard{
 	{"later/step-answer", "", 100, `/draw \d+ .*(answer is shown|0 follow-ups|0 answers)`},
 	{"chain/content", "-chaos.kinds kill,net", 50, `have the same number|tickets are drawn, and counted as`},
 	{"expiry/refused", "-chaos.kinds net-all,dc-outage,kill-all", 20, `began .* after its user's action`},
+	{"expiry/stall", "-chaos.kinds net-leader,net-owner,net-in,net-out,net-split", 100, `and has committed`},
 	{"restore/drafts", "-chaos.kinds op-restore-idle -chaos.overlap 0 -chaos.time 15s", 400, `not everything is handled`},
 	{"files/hold-request", "", 200, `started without|the file lacks it`},
 	{"workers/last-ack", "", 100, `has begun twice`},

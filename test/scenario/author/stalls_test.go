@@ -1,6 +1,7 @@
 package author
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -147,6 +148,28 @@ func TestAHealthyCommandTakesOneRequest(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestACommandThatRunsDuringAStallIsAnsweredAfterIt(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		c := startApart(t, func() *botnode.Bot {
+			b := botnode.New()
+			botnode.Slash(b, "pay", "x", func(i *botnode.Interaction, _ struct{}) error {
+				if err := cmp.Or(pause.For(i, 2500*time.Millisecond), i.KV().Add("paid", 1)); err != nil {
+					return err
+				}
+				return i.Reply("paid")
+			})
+			return b
+		}, false)
+		c.interact(payments[0])
+		c.pass(400 * time.Millisecond)
+		heal := c.cutNodes()
+		c.pass(stall)
+		heal()
+		c.wantPaidAsAnswered()
+		c.wantPaid(1)
+	})
 }
 
 // TestAnAnswerThatFailsIsDeferred has a node lose its leader while it waits to send an answer again.
