@@ -7,9 +7,11 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 func buildNamed(name string) goBuild {
@@ -163,8 +165,33 @@ func TestUsesFramework(t *testing.T) {
 		dir := filepath.Join(root, filepath.Dir(tt.file))
 		err := errors.Join(os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(root, tt.file), nil, 0o600),
 			os.WriteFile(filepath.Join(root, "go.mod"), []byte(tt.goMod), 0o600))
-		if got := usesFramework(dir); got != tt.want || err != nil {
+		if got := usesFramework(t.Context(), dir); got != tt.want || err != nil {
 			t.Errorf("%s with %q: got %t, %v", tt.file, tt.goMod, got, err)
+		}
+	}
+}
+
+func TestBotInAWorkspaceIsInGo(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	files := fstest.MapFS{
+		"go.work":        {Data: []byte("go 1.27\nuse (\n./bot\n./other\n./clone\n)\n")},
+		"clone/go.mod":   {Data: []byte("module " + module + "\n")},
+		"clone/bot.go":   {Data: []byte("package botnode\n")},
+		"bot/go.mod":     {Data: []byte("module mybot\n")},
+		"bot/main.go":    {Data: []byte("package main\nimport _ \"mybot/app\"\n")},
+		"bot/app/app.go": {Data: []byte("package app\nimport _ \"" + module + "\"\n")},
+		"other/go.mod":   {Data: []byte("module other\n")},
+		"other/main.go":  {Data: []byte("package main\n")},
+	}
+	if err := os.CopyFS(root, files); err != nil {
+		t.Fatal(err)
+	}
+	for folder, want := range map[string]string{"bot": exampleInGo, "other": example} {
+		env := func(name string) (string, bool) { return root, name == "XDG_CONFIG_HOME" }
+		err := Run(t.Context(), Options{Dir: filepath.Join(root, folder), Env: env})
+		if got := errs.Hint(err); got != "for example: "+want {
+			t.Errorf("in %s, a setup without hosts ends with %v, and the hint %q", folder, err, got)
 		}
 	}
 }

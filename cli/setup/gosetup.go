@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -27,9 +28,9 @@ const (
 )
 
 // recognizeGo decides whether the bot is one of the Go framework, and refuses the flags that are only for workers.
-func (r *run) recognizeGo() error {
+func (r *run) recognizeGo(ctx context.Context) error {
 	hasCommand := len(r.Command) > 0 || len(r.file.Command) > 0
-	r.inGo = r.file.InGo || (!hasCommand && usesFramework(r.Dir))
+	r.inGo = r.file.InGo || (!hasCommand && usesFramework(ctx, r.Dir))
 	switch {
 	case !r.inGo:
 		return nil
@@ -55,8 +56,24 @@ func (r *run) recognizeGo() error {
 	return nil
 }
 
-// usesFramework reports whether a folder is a Go module that names botnode in its go.mod, or a package of one.
-func usesFramework(dir string) bool {
+// usesFramework reports whether a folder has a bot of the Go framework. A go.mod tells that even on a computer without
+// Go, but need not name botnode if a workspace has it.
+func usesFramework(ctx context.Context, dir string) bool {
+	return requiresFramework(dir) || hasGoFiles(dir) && importsFramework(ctx, dir)
+}
+
+// importsFramework asks Go whether the package in dir depends on botnode. That counts an import which Go can't resolve
+// too, so that the build says what is missing.
+func importsFramework(ctx context.Context, dir string) bool {
+	list := exec.CommandContext(ctx, "go", "list", "-e", "-deps", ".")
+	list.Dir = dir
+	list.Env = append(os.Environ(), "GOOS=linux")
+	packages, _ := list.Output() // what Go can't list, it can't build either
+	return slices.Contains(strings.Fields(string(packages)), module)
+}
+
+// requiresFramework reports whether a folder is a Go module that names botnode in its go.mod, or a package of one.
+func requiresFramework(dir string) bool {
 	isPackage := hasGoFiles(dir)
 	for {
 		if text, err := textfile.Read(filepath.Join(dir, "go.mod"), maxGoMod); err == nil {

@@ -16,7 +16,10 @@ import (
 
 // This file completes the command line from the project file, the project's secrets and the bot's folder.
 
-const example = "botnode setup root@a root@b root@c -- node bot.js"
+const (
+	exampleInGo = "botnode setup root@a root@b root@c"
+	example     = exampleInGo + " -- node bot.js"
+)
 
 func badRequest(hint, format string, args ...any) error {
 	return errs.WithHint(fmt.Errorf("%w: %s", errs.ErrBadRequest, fmt.Sprintf(format, args...)), hint)
@@ -26,10 +29,10 @@ func (r *run) prepare(ctx context.Context) (err error) {
 	if err := r.readProject(); err != nil {
 		return err
 	}
-	if err := r.completeRequest(); err != nil {
+	if err := r.recognizeGo(ctx); err != nil {
 		return err
 	}
-	if err := r.recognizeGo(); err != nil {
+	if err := r.completeRequest(); err != nil {
 		return err
 	}
 	if err := r.addS3(ctx); err != nil {
@@ -116,7 +119,11 @@ func (r *run) completeRequest() error {
 		return badRequest("run it in the bot's folder, or name the hosts", "this folder has no %s", project.FileName)
 	}
 	if len(r.Hosts) == 0 {
-		return badRequest("for example: "+example, "name the machines that are to run the bot")
+		line := example
+		if r.inGo {
+			line = exampleInGo
+		}
+		return badRequest("for example: "+line, "name the machines that are to run the bot")
 	}
 	if r.Uninstall {
 		return nil
