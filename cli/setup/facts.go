@@ -17,6 +17,8 @@ type facts struct {
 
 	// goBuild is the build that the hosts of a bot in Go are to run.
 	goBuild goBuild
+	// unsentVariables are those of the folder's .env, if such a bot gets the ones that this computer has kept instead.
+	unsentVariables map[string]string
 
 	bot      *botFolder
 	botID    string // see botOf

@@ -10,6 +10,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -89,6 +90,16 @@ func buildName(binary []byte) string {
 		return fmt.Sprintf("%.7s-%.6s", commit, sumOf(binary))
 	}
 	return fmt.Sprintf("devel-%.6s", sumOf(binary))
+}
+
+var buildWithCommit = regexp.MustCompile(`^([0-9a-f]{7})-[0-9a-f]{6}$`)
+
+// commitOfBuild returns the commit in a name that buildName has made, or "".
+func commitOfBuild(name string) string {
+	if found := buildWithCommit.FindStringSubmatch(name); found != nil {
+		return found[1]
+	}
+	return ""
 }
 
 // buildGoBot builds the package in dir. The user's own CGO_ENABLED and GOFLAGS apply.

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/hosts/project"
 	"github.com/botnode/botnode/internal/input/envfile"
 	"github.com/botnode/botnode/internal/input/textfile"
@@ -146,13 +145,14 @@ func (f *facts) restoresKnownVariables() bool {
 	return f.known.Cluster != "" && (f.request.Restore || f.isDownSinceFirstSetup())
 }
 
-// addEnvFile adds the variables of the folder's .env to the request.
+// addEnvFile adds the variables of the folder's .env to the request, unless this computer has newer ones.
 func (f *facts) addEnvFile() error {
-	if f.restoresKnownVariables() {
-		return nil
-	}
 	file, err := envfile.Read(filepath.Join(f.request.Dir, dotEnv))
 	values, valuesErr := file.Values()
+	if f.restoresKnownVariables() {
+		f.unsentVariables = botVariables(values)
+		return nil
+	}
 	variables := map[string]string{}
 	maps.Copy(variables, botVariables(values))
 	if err := cmp.Or(err, valuesErr, checkVariables(variables)); err != nil {
@@ -208,32 +208,12 @@ func (p *planner) planGoBot() {
 		p.note("the bot gets the variables %s; later, `botnode env set` changes them", strings.Join(names, ", "))
 	}
 	if p.isEmpty() && p.restoresKnownVariables() {
-		p.note("the variables are as this computer's last deploy or change left them. If another computer has " +
-			"changed one since, set it again")
+		p.noteKnownVariables()
 	}
 	if p.hasServed() {
 		p.note("the bot keeps build %s; `botnode deploy` sends this folder's code", p.goBuild.Name)
 	}
 	p.checkOldBots()
-}
-
-func (p *planner) planGoRestore() {
-	p.showBackups()
-	b := p.backup
-	if b == nil {
-		p.refuse(cmp.Or(errs.Hint(p.backupErr), "--backup FILE and --key-file FILE name another backup and its key"),
-			"there is no backup to restore: %v", p.backupErr)
-		return
-	}
-	p.add(step{action: restore}, "restore the backup of %s from %s", utcText(b.Created), b.where)
-	p.note("the backup has the bot's store, timers and settings, as version %s left them. The code is this folder's",
-		b.Version)
-	p.note("repeat each erasure (`botnode forget`) that was made since the backup, which still has that data")
-}
-
-// hadSession reports whether a bot of a state has ever logged in.
-func hadSession(s *fsm.State) bool {
-	return slices.ContainsFunc(s.BotNames(), func(name string) bool { return s.Bot(name).Cache().SelfID() != 0 })
 }
 
 // installGo is install for a bot in Go. The node is the author's code, so its failure is shown with its output.
@@ -256,6 +236,9 @@ func (r *run) installGo(ctx context.Context, s step) error {
 		return ctx.Err()
 	}
 	r.showLastOutput(ctx, node, s.record.Settings)
-	return errs.WithHint(fmt.Errorf("%w on %s", ErrStart, s.on.host),
-		"mend its code, or put the variable that it lacks into "+dotEnv)
+	hint := "mend its code, or put the variable that it lacks into " + dotEnv
+	if r.found.restoresKnownVariables() {
+		hint = "mend its code, or check out the code that ran last, since the bot has the variables of that time"
+	}
+	return errs.WithHint(fmt.Errorf("%w on %s", ErrStart, s.on.host), hint)
 }

@@ -47,7 +47,7 @@ func (b *GoBot) change(ctx context.Context, target goTarget) error {
 		return withRetryHint(err)
 	}
 	r.printf("%s run build %s\n", trial.describeNodes(), target.Build.Name)
-	trial.noteStrandedTimers(ctx)
+	r.noteStrandedTimers(ctx, trial.nodes[0].machine)
 	if trial.nodes[0].status.RulesHeld {
 		r.printf("note: this build has a newer botnode. The data keeps its old format, so that you can roll back, " +
 			"until you run `botnode upgrade finalize`\n")

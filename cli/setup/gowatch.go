@@ -91,16 +91,16 @@ func (g *rolling) newErrors(ctx context.Context) ([]api.NewError, error) {
 	return g.client(at.machine).NewErrors(ctx, time.Since(g.began), served)
 }
 
-// noteStrandedTimers says which pending timers the nodes' program has no function for.
-func (g *rolling) noteStrandedTimers(ctx context.Context) {
+// noteStrandedTimers says which pending timers a node's program has no function for.
+func (r *run) noteStrandedTimers(ctx context.Context, at *machine) {
 	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
 	defer cancel()
-	program, _ := g.client(g.nodes[0].machine).Program(ctx) // the status says it too, once they are due
+	program, _ := r.client(at).Program(ctx) // the status says it too, once they are due
 	if program.Timers == nil {
 		return
 	}
 	for _, function := range slices.Sorted(maps.Keys(program.Timers.Stranded)) {
-		g.printf("note: this build has no timer function %q, which strands %s\n"+
+		r.printf("note: this build has no timer function %q, which strands %s\n"+
 			"  register the function under that name too, and deploy again; or run `botnode timer cancel %s --all`\n",
 			function, plural.Of(program.Timers.Stranded[function], "pending timer"), shellword.Quote(function))
 	}

@@ -95,8 +95,10 @@ func (p *planner) checkUnstartedBinaries() {
 }
 
 // heldRules returns the value of --hold-rules for the nodes, or 0. An upgrade holds the rules that are in force, and
-// later runs keep that until the upgrade is finalized.
-func (p *planner) heldRules() (held uint64) {
+// later runs keep that until the upgrade is finalized. The folder of a bot in Go may have a newer botnode than its
+// backup, so its restore holds the backup's rules.
+func (p *planner) heldRules() uint64 {
+	held := p.rulesOfGoBackup()
 	for _, m := range p.members() {
 		held = max(held, m.record.HoldRules)
 	}

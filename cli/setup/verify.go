@@ -55,6 +55,9 @@ func (r *run) verify(ctx context.Context, s step) error {
 	if err := r.rememberName(&st); err != nil {
 		return err
 	}
+	if r.inGo {
+		r.noteStrandedTimers(ctx, s.via)
+	}
 	if len(st.Nodes) > 1 {
 		r.noteBlockedUDP(ctx, client)
 	}

@@ -73,6 +73,27 @@ func TestGoBotIsToldOfStrandedTimersAndShownItsLogs(t *testing.T) {
 	}
 }
 
+// The folder still has the code that was rolled back.
+func TestRestoreOfAGoBotWarnsAsADeployDoes(t *testing.T) {
+	s := newGoSite(t, 2)
+	s.run(0, s.firstSetup("root@a"))
+	s.usedBy(2, "later")
+	s.writeVersion("renamed")
+	s.run(0, "botnode deploy; botnode rollback")
+	s.Servers[0].PowerOff()
+
+	const restore = "botnode setup --yes root@b --restore --remove a"
+	s.writeVersion("first")
+	if out := s.run(0, restore+" --dry-run", "has also saved the backup"); strings.Contains(out, "warning:") {
+		t.Errorf("the plan warns of the backup's own code:\n%s", out)
+	}
+	s.writeVersion("renamed")
+	s.run(0, restore, "but the backup was saved by build", `no timer function "remind", which strands 2 pending timers`)
+	s.writeVersion("first")
+	s.run(0, "botnode deploy")
+	s.runs("first", greeting)
+}
+
 func TestGoBotThatNeedsCgoIsRefused(t *testing.T) {
 	s := newGoSite(t, 1)
 	const sqlite = "package main\n\nimport _ \"github.com/mattn/go-sqlite3\"\n"

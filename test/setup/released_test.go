@@ -37,7 +37,7 @@ func TestReleasedGoProjectIsRestored(t *testing.T) {
 		t.Run(filepath.Base(filepath.Dir(folder)), func(t *testing.T) {
 			s := newGoSiteOfBot(t, 1, releasedToken)
 			s.takeProject(folder)
-			s.run(0, "botnode setup --yes --restore")
+			s.run(0, "botnode setup --yes --restore", "the backup was saved by build", "botnode upgrade finalize")
 			s.runs("first", "changed")
 			if got := s.answerTo(s.command("count")); got != "count 2" {
 				t.Errorf("after the restore, the bot answers %q", got)
