@@ -1,16 +1,12 @@
 package admin
 
 import (
-	"bytes"
-	"encoding/base64"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/admin/internal/wire"
@@ -150,23 +146,6 @@ func (q *request) writeKV(change fsm.KVChange) error {
 		return err
 	}
 	return q.json(map[string]any{"key": cmd.Change.Key, "version": now})
-}
-
-// kvItem is what the API shows of a key.
-func kvItem(key string, it fsm.KVItem) api.KVItem {
-	out := api.KVItem{Key: key, Value: it.Value, Version: it.Version, ExpiresMS: it.Expires}
-	if !utf8.ValidString(key) {
-		out.KeyBase64 = []byte(key)
-	}
-	short, err := wire.Compact(it.Value)
-	switch {
-	case err != nil || !utf8.Valid(it.Value):
-		out.Value, _ = json.Marshal(base64.StdEncoding.EncodeToString(it.Value)) // a string always marshals
-		out.Base64 = true
-	case !bytes.Equal(short, it.Value):
-		out.ValueBase64 = it.Value
-	}
-	return out
 }
 
 // importKV writes a list of keys in the form of listKV, all or none.

@@ -92,5 +92,5 @@ func (q *request) visibleItem(key string, it fsm.KVItem) api.KVItem {
 		hideError(&h)
 		it.Value = wire.EncodeJSON(h)
 	}
-	return kvItem(key, it)
+	return api.NewKVItem(key, it.Value, it.Version, it.Expires)
 }

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -8,6 +9,7 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
+	"unicode/utf8"
 
 	"github.com/botnode/botnode/admin/internal/wire"
 )
@@ -35,12 +37,28 @@ type KVItem struct {
 	KeyBase64 []byte          `json:"key_base64,omitempty"`
 	Value     json.RawMessage `json:"value"`
 	Base64    bool            `json:"base64,omitempty"`
-	// ValueBase64 has the exact bytes of a JSON value that contains white space between its tokens,
-	// which Value may have lost.
+	// ValueBase64 has the exact bytes of a JSON value that an encoder changes, as one with white space between its
+	// tokens.
 	ValueBase64 []byte `json:"value_base64,omitempty"`
 	Version     uint64 `json:"version"`
 	// ExpiresMS is when the key expires, in Unix milliseconds; 0 for never.
 	ExpiresMS int64 `json:"expires_ms,omitempty"`
+}
+
+// NewKVItem returns the item that the API shows for a key and the bytes of its value.
+func NewKVItem(key string, value []byte, version uint64, expiresMS int64) KVItem {
+	out := KVItem{Key: key, Value: value, Version: version, ExpiresMS: expiresMS}
+	if !utf8.ValidString(key) {
+		out.KeyBase64 = []byte(key)
+	}
+	switch {
+	case !json.Valid(value) || !utf8.Valid(value):
+		out.Value, _ = json.Marshal(base64.StdEncoding.EncodeToString(value)) // a string always marshals
+		out.Base64 = true
+	case !bytes.Equal(wire.EncodeJSON(out.Value), value):
+		out.ValueBase64 = value
+	}
+	return out
 }
 
 // UnmarshalJSON implements json.Unmarshaler.

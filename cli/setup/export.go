@@ -77,10 +77,11 @@ func (r *run) exportInto(ctx context.Context, via *machine, dir string) error {
 	if err != nil {
 		return err
 	}
+	backupPath := filepath.Join(r.secrets.BackupDir(), header.FileName())
 	if r.inGo {
-		return r.writeGoGuide(dir, header.FileName())
+		return r.writeGoBot(dir, backupPath)
 	}
-	b, err := r.openFile(filepath.Join(r.secrets.BackupDir(), header.FileName()), r.secrets.BackupDir())
+	b, err := r.openFile(backupPath, r.secrets.BackupDir())
 	if err != nil {
 		return err
 	}

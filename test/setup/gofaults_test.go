@@ -94,6 +94,25 @@ func TestRestoreOfAGoBotWarnsAsADeployDoes(t *testing.T) {
 	s.runs("first", greeting)
 }
 
+func TestUninstalledGoBotLeavesItsStoreAndTimersForAnImport(t *testing.T) {
+	s := newGoSite(t, 1)
+	s.run(0, s.firstSetup("root@a"))
+	s.usedBy(2, "count")
+	s.usedBy(2, "later")
+	timers := s.run(0, "botnode timer list --json", `"remind"`)
+	s.run(0, "botnode setup --uninstall --yes", "store.json")
+	s.run(0, "cat ~/mybot-uninstalled-*/store.json", `{"key":"count","value":2,`)
+
+	s.run(0, s.firstSetup("root@a"))
+	s.run(0, "botnode kv import ~/mybot-uninstalled-*/store.json")
+	if got := s.answerTo(s.command("count")); got != "count 3" {
+		t.Errorf("after the import, the bot answers %q", got)
+	}
+	if got := s.run(0, "botnode timer list --json"); got != timers {
+		t.Errorf("after the import, the timers are %s, want %s", got, timers)
+	}
+}
+
 func TestGoBotThatNeedsCgoIsRefused(t *testing.T) {
 	s := newGoSite(t, 1)
 	const sqlite = "package main\n\nimport _ \"github.com/mattn/go-sqlite3\"\n"
