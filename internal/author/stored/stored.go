@@ -13,7 +13,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"unicode"
 )
 
 // Decode is json.Unmarshal, but refuses what looks like a renamed field: an object has a value for which its struct
@@ -58,15 +57,19 @@ func pathOfWrongField[T any](raw []byte) string {
 		for t.Kind() == reflect.Pointer {
 			t = t.Elem()
 		}
+		if hasOwnEncoding(t) {
+			break
+		}
 		switch t.Kind() {
 		case reflect.Map, reflect.Slice, reflect.Array:
 			t = t.Elem()
 		case reflect.Struct:
-			fields := fieldsOf(t)
-			if i := indexOfField(fields, token); i >= 0 {
-				names = append(names, fields[i].name)
-				t = fields[i].typ
+			fields := newFields(t)
+			target, _ := fields.targetOf(token)
+			if name := fields.nameOf(target); name != "" {
+				names = append(names, name)
 			}
+			t = reflect.TypeOf(cmp.Or[any](target, new(any)))
 		}
 	}
 	return strings.Join(names, ".")
@@ -86,7 +89,7 @@ func renamed(value any, t reflect.Type) (lost, unset string) {
 	switch value := value.(type) {
 	case map[string]any:
 		if t.Kind() == reflect.Struct {
-			return renamedField(value, fieldsOf(t))
+			return renamedField(value, t)
 		}
 		parts = slices.Collect(maps.Values(value))
 	case []any:
@@ -115,80 +118,31 @@ func hasOwnEncoding(t reflect.Type) bool {
 }
 
 // renamedField is renamed for a struct.
-func renamedField(object map[string]any, fields []field) (lost, unset string) {
-	set := make([]bool, len(fields))
+func renamedField(object map[string]any, t reflect.Type) (lost, unset string) {
+	fields := newFields(t)
+	isSet := map[any]bool{}
 	for _, name := range slices.Sorted(maps.Keys(object)) {
-		i := indexOfField(fields, name)
-		if i < 0 {
-			if object[name] != nil && !reflect.ValueOf(object[name]).IsZero() {
-				lost = name
-			}
+		target, isKnown := fields.targetOf(name)
+		if !isKnown && object[name] != nil && !reflect.ValueOf(object[name]).IsZero() {
+			lost = name
+		}
+		if target == nil {
 			continue
 		}
-		set[i] = true
-		if lost, unset := renamed(object[name], fields[i].typ); lost != "" {
+		isSet[target] = true
+		if lost, unset := renamed(object[name], reflect.TypeOf(target)); lost != "" {
 			return lost, unset
 		}
 	}
-	if i := slices.Index(set, false); i >= 0 && lost != "" {
-		return lost, fields[i].name
+	if lost == "" {
+		return "", ""
+	}
+	for name, target := range fields.all {
+		if !isSet[target] {
+			return lost, name
+		}
 	}
 	return "", ""
-}
-
-// field is a field of a struct under its name in JSON.
-type field struct {
-	name string
-	typ  reflect.Type
-}
-
-// indexOfField returns the place of the field that encoding/json fills for a name, or -1.
-func indexOfField(fields []field, name string) int {
-	if i := slices.IndexFunc(fields, func(f field) bool { return f.name == name }); i >= 0 {
-		return i
-	}
-	return slices.IndexFunc(fields, func(f field) bool { return strings.EqualFold(f.name, name) })
-}
-
-// fieldsOf lists the fields that encoding/json fills, including those of embedded structs that aren't shadowed.
-func fieldsOf(t reflect.Type, outer ...reflect.Type) (out []field) {
-	var embedded []field
-	for f := range t.Fields() {
-		if f.Tag.Get("json") == "-" {
-			continue
-		}
-		name := taggedName(f)
-		inner := f.Type
-		if inner.Kind() == reflect.Pointer {
-			inner = inner.Elem()
-		}
-		switch {
-		case f.Anonymous && name == "" && inner.Kind() == reflect.Struct:
-			if !slices.Contains(outer, inner) { // a struct may embed a pointer to itself
-				embedded = append(embedded, fieldsOf(inner, append(outer, t)...)...)
-			}
-		case f.IsExported(), f.Anonymous && inner.Kind() == reflect.Struct:
-			out = append(out, field{cmp.Or(name, f.Name), f.Type})
-		}
-	}
-	for _, f := range embedded {
-		if !slices.ContainsFunc(out, func(own field) bool { return own.name == f.name }) {
-			out = append(out, f)
-		}
-	}
-	return out
-}
-
-// taggedName returns the name in a field's tag, or "" if there is none that encoding/json accepts.
-func taggedName(f reflect.StructField) string {
-	name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-	isInvalid := func(c rune) bool {
-		return !unicode.IsLetter(c) && !unicode.IsDigit(c) && !strings.ContainsRune("!#$%&()*+-./:;<=>?@[]^_{|}~ ", c)
-	}
-	if strings.ContainsFunc(name, isInvalid) {
-		return ""
-	}
-	return name
 }
 
 // CheckType returns an error for a struct without exported fields, which JSON would store as "{}". It does the same for

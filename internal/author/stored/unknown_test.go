@@ -96,7 +96,8 @@ func drawStruct(t *rapid.T, depth int) reflect.Type {
 	return reflect.StructOf(fields)
 }
 
-func drawJSON(t *rapid.T, of reflect.Type) []byte {
+// drawJSON encodes a value whose numbers are least or more.
+func drawJSON(t *rapid.T, of reflect.Type, least int64) []byte {
 	var fill func(reflect.Value)
 	fill = func(v reflect.Value) {
 		switch v.Kind() {
@@ -108,7 +109,7 @@ func drawJSON(t *rapid.T, of reflect.Type) []byte {
 			items := rapid.MapOf(rapid.SampledFrom([]string{"sword", "shield"}), rapid.IntRange(0, 2))
 			v.Set(reflect.ValueOf(items.Draw(t, "items")))
 		default:
-			v.SetInt(rapid.Int64Range(0, 2).Draw(t, "number"))
+			v.SetInt(rapid.Int64Range(least, 2).Draw(t, "number"))
 		}
 	}
 	value := reflect.New(of)
@@ -124,7 +125,7 @@ func drawJSON(t *rapid.T, of reflect.Type) []byte {
 func TestKeepUnknownAddsNothingThatTheTypeHasWritten(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		of := drawStruct(t, 0)
-		old, put := drawJSON(t, of), drawJSON(t, of)
+		old, put := drawJSON(t, of, 0), drawJSON(t, of, 0)
 		if updated := KeepUnknown(of, old, bytes.Clone(put)); !bytes.Equal(updated, put) {
 			t.Fatalf("%v: %s becomes %s, and not %s", of, old, updated, put)
 		}
