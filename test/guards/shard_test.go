@@ -168,16 +168,23 @@ func shardGuards() []guard {
 		{
 			name: "permits/from-release", protects: "The five seconds count from a permit's end, not from its beginning.",
 			file: "shard/protocol/permit_history.go",
-			cut:  "last.holder != holder || last.held != held {",
-			with: "last.holder != holder {",
+			cut:  "seen.holder != holder || seen.held != held {",
+			with: "seen.holder != holder {",
 			test: "TestNewLeaderContinuesTheWait",
 		},
 		{
 			name: "permits/restore", protects: "A permit that a restore has wiped out is waited for.",
 			file: "shard/protocol/permit_history.go",
-			cut:  "if h.generation > 1 {",
+			cut:  "if h.generation > 1 && !b.HasForgottenPermit {",
 			with: "if false {",
 			test: "TestNewLeaderContinuesTheWait",
+		},
+		{
+			name: "permits/forget", protects: "A permit is forgotten only when its five seconds are over.",
+			file: "shard/protocol/leader_permits.go",
+			cut:  "if l.keyFree(now, b, key) && allHaveSessions(b)",
+			with: "if !held && allHaveSessions(b)",
+			test: "TestLeaderForgetsAPermitThatDelaysNothing",
 		},
 		{
 			name: "permits/new-leader", protects: "Quick changes of the leader don't keep a shard from its new session.",
