@@ -63,10 +63,21 @@ type announcement struct {
 	// the message private.
 	Public bool `json:"public,omitempty"`
 
+	// The following fields are stored only under fsm.RulesOrderedUpdates.
+
+	// Recorded is set if the record of the message Source has this update: see updates.go. With Combined, the
+	// announcement has no Update of its own, and sends that of the record.
+	Recorded bool `json:"recorded,omitempty"`
+	Combined bool `json:"combined,omitempty"`
+	// Sole is set if no run of the handler can have shown a message as the first answer. So a message that Discord has
+	// there is this announcement.
+	Sole bool `json:"sole,omitempty"`
+
 	// function and key name the timer that sends the announcement.
 	function, key string
 	direct        bool // the handler sends this answer itself, at once
 	followedUp    bool // the message has been sent as a follow-up
+	mayBeShown    bool // an earlier request may have had the effect of this announcement
 	// asFirstAnswer is the message's JSON, if the message was meant as the first answer and Discord already had one.
 	asFirstAnswer []byte
 
@@ -193,7 +204,8 @@ func (i *Interaction) Announce(content string) error {
 func (i *Interaction) AnnounceMessage(m dgo.MessageCreate) error { return i.announce(i.toUser(m)) }
 
 // AnnounceUpdate changes the message whose component was used, like [Interaction.UpdateMessage], but only once the
-// handler's writes have committed: see [Interaction.Announce].
+// handler's writes have committed: see [Interaction.Announce]. However many users click at once, and even if nodes die,
+// the message ends as its announced updates leave it in the order of their commits.
 func (i *Interaction) AnnounceUpdate(m dgo.MessageUpdate) error {
 	if i.source() == 0 {
 		return errNoSource
@@ -302,6 +314,12 @@ func (c *Context) announceAnswers() error {
 	for i := range c.answers {
 		if i > 0 || !c.loading() { // the message that fills a deferral is as private as that deferral
 			c.answers[i].hide(c.reply.private.Load())
+		}
+	}
+	if c.rt.rules() >= fsm.RulesOrderedUpdates {
+		c.answers[0].Sole = !c.repeat && (!c.api.Answered() || c.api.HasOnlyDeferred())
+		if err := c.recordUpdates(); err != nil {
+			return err
 		}
 	}
 	first := c.answers[0]

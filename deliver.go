@@ -19,7 +19,13 @@ import (
 // send is the timer function that sends a stored announcement, and then announces the next answer, if there is one.
 func (c *Context) send(a announcement) error {
 	c.sending = &a
-	message, err := c.deliver(&a)
+	var message *dgo.Message
+	var err error
+	if a.Recorded {
+		err = c.sendRecorded(&a)
+	} else {
+		message, err = c.deliver(&a)
+	}
 	if err != nil && a.User != 0 {
 		err = fmt.Errorf("direct message to user %s: %w", a.User, err)
 	}
@@ -48,6 +54,7 @@ func (c *Context) deliver(a *announcement) (m *dgo.Message, err error) {
 	if err != nil {
 		return nil, err
 	}
+	a.mayBeShown = c.repeat
 	switch {
 	case a.User != 0:
 		m, err = sendDM(client, a.User, a.message())
@@ -60,7 +67,7 @@ func (c *Context) deliver(a *announcement) (m *dgo.Message, err error) {
 	case a.FollowUp:
 		m, err = a.followUp(client)
 	case a.Edit:
-		m, err = a.fillIn(client, false)
+		m, err = a.fillIn(client, a.Sole && a.mayBeShown)
 	default:
 		m, err = c.respond(client, a)
 	}
@@ -125,6 +132,8 @@ func (a *announcement) fillIn(client disgorest.Rest, unknown bool) (*dgo.Message
 		return a.followUp(client)
 	case a.Notice, a.direct && unknown: // an earlier attempt has sent this message
 		return first, nil
+	case a.Sole && a.mayBeShown: // likewise, and an edit would undo what clicks have changed since
+		return first, nil
 	case first.Poll != nil && a.Message.Poll != nil: // an earlier attempt has sent the poll, which can't be edited
 		return first, nil
 	}
@@ -151,14 +160,23 @@ func (a *announcement) update(client disgorest.Rest) (updated *dgo.Message, err 
 	case err != nil:
 		return nil, err
 	case first != nil && first.ID == a.Source:
+		if a.mayBeShown && len(a.Files) == 0 && messages.Shows(first, a.Update) {
+			return first, nil
+		}
 		endpoint = disgorest.UpdateInteractionResponse.Compile(nil, a.Application, a.Token)
 	case a.Channel != 0: // edit through the channel; if Discord refuses that, use the interaction's token
-		err = a.request(client, disgorest.UpdateMessage.Compile(nil, a.Channel, a.Source), a.Update, &updated)
+		updated, err = a.updateInChannel(client)
 		if !Refused(err) {
 			return updated, err
 		}
 	}
 	err = a.request(client, endpoint, a.Update, &updated)
+	return updated, err
+}
+
+// updateInChannel changes the component's message without the interaction's token.
+func (a *announcement) updateInChannel(client disgorest.Rest) (updated *dgo.Message, err error) {
+	err = a.request(client, disgorest.UpdateMessage.Compile(nil, a.Channel, a.Source), a.Update, &updated)
 	return updated, err
 }
 

@@ -238,9 +238,9 @@ func (c *Context) givesUp(h *handler, out *shard.Outcome) bool {
 // giveUpTimeout bounds giveUp. It is shorter than the dispatcher's wait for a handler whose context has ended.
 const giveUpTimeout = 3 * time.Second
 
-// giveUp writes the consequences of a final failure: the questions of an unsent announcement time out, and a timer
-// calls the function of OnRefused. A failed run commits nothing, so these writes commit separately. They come before
-// the failure is recorded, so a crash in between repeats them instead of losing them.
+// giveUp writes the consequences of a final failure: the questions of an unsent announcement time out, its update is
+// handed over, and a timer calls the function of OnRefused. A failed run commits nothing, so these writes commit
+// separately. They come before the failure is recorded, so a crash in between repeats them instead of losing them.
 func (c *Context) giveUp(cause error) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c), giveUpTimeout)
 	defer cancel()
@@ -248,6 +248,9 @@ func (c *Context) giveUp(cause error) error {
 	a := c.sending
 	if a != nil {
 		if err := c.endQuestions(store, a); err != nil {
+			return err
+		}
+		if err := c.handOverUpdate(store, a); err != nil {
 			return err
 		}
 	}

@@ -189,6 +189,9 @@ const RulesOutdated = 12
 // RulesWorkerWait are the first rules under which a silent node keeps its worker for longer than its shards.
 const RulesWorkerWait = 12
 
+// RulesOrderedUpdates are the first rules whose nodes all keep the record of a message's announced updates.
+const RulesOrderedUpdates = 13
+
 // rulesSettings are the first rules under which a bot's settings override the nodes' flags for workers and alerts.
 const rulesSettings = 10
 

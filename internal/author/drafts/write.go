@@ -7,6 +7,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/author/stored"
@@ -26,12 +27,21 @@ type writeOp struct {
 // Update changes a key by a function of its value, which is nil if the key is absent. On a conflict with another
 // writer only the function runs again, not the handler.
 func (t *Txn) Update(key string, f func([]byte) ([]byte, error)) error {
+	return t.update(key, 0, f)
+}
+
+// UpdateFor is Update for a key that expires after ttl, by this node's clock.
+func (t *Txn) UpdateFor(key string, ttl time.Duration, f func([]byte) ([]byte, error)) error {
+	return t.update(key, t.d.wall().Add(ttl).UnixMilli(), f)
+}
+
+func (t *Txn) update(key string, expires int64, f func([]byte) ([]byte, error)) error {
 	if len(key) == 0 || len(key) > fsm.MaxKey {
 		return ErrTooLarge
 	}
 	t.d.mu.Lock()
 	defer t.d.mu.Unlock()
-	return t.do(writeOp{change: fsm.KVChange{Key: key}, update: f})
+	return t.do(writeOp{change: fsm.KVChange{Key: key, Expires: expires}, update: f})
 }
 
 // DependOnUpdates makes the commit depend on what the updates so far have read. On a conflict the whole handler then
