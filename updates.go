@@ -33,12 +33,10 @@ func (c *Context) recordUpdates() error {
 	}
 	return c.kv.txn.UpdateFor(updates.Key(c.source()), updates.Lifetime, func(old []byte) ([]byte, error) {
 		record, err := updates.Decode(old)
-		if err == nil {
-			err = record.Add(c.interactionID(), edits)
-		}
 		if err != nil {
 			return nil, err
 		}
+		record.Add(c.interactionID(), edits)
 		return json.Marshal(record)
 	})
 }

@@ -81,6 +81,13 @@ func laterGuards() []guard {
 			pkg:  "test/scenario/author", test: "TestAnnouncedUpdatesAreThoseStored",
 		},
 		{
+			name: "later/last-update", protects: "A message ends at its last committed update.",
+			file: "internal/author/updates/updates.go",
+			cut:  "r.Overlapped = len(r.Open) > 0",
+			with: "",
+			pkg:  "test/scenario/author", test: "TestOvertakenUpdateKeepsWhatTheLaterOneLeaves",
+		},
+		{
 			name:     "later/unshown-question",
 			protects: "A message doesn't answer a question that Discord is about to refuse.",
 			file:     "questions.go",

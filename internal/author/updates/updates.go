@@ -4,7 +4,6 @@ package updates
 
 import (
 	"encoding/json"
-	"maps"
 	"slices"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/author/messages"
+	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
 const (
@@ -33,24 +33,12 @@ type Edit struct {
 }
 
 // then returns the one edit that has the effect of e and of a later edit.
-func (e Edit) then(later Edit) (Edit, error) {
-	if e.Fields == nil {
-		return later, nil
-	}
-	var fields, laterFields map[string]json.RawMessage
-	if err := json.Unmarshal(e.Fields, &fields); err != nil {
-		return e, err
-	}
-	if err := json.Unmarshal(later.Fields, &laterFields); err != nil {
-		return e, err
-	}
-	if _, listsFiles := laterFields["attachments"]; listsFiles {
+func (e Edit) then(later Edit) Edit {
+	e.Fields = jsonscan.Merge(nil, e.Fields, later.Fields, nil)
+	if jsonscan.Get(later.Fields, "attachments") != nil { // the list names the files that come with its request
 		e.Files = later.Files
 	}
-	maps.Copy(fields, laterFields)
-	var err error
-	e.Fields, err = json.Marshal(fields)
-	return e, err
+	return e
 }
 
 // Record exists for a message while any of its committed updates is open, which means that it may still make a request.
@@ -75,18 +63,15 @@ func Decode(value []byte) (r Record, err error) {
 }
 
 // Add opens an update, which consists of one edit or more.
-func (r *Record) Add(id snowflake.ID, edits []Edit) (err error) {
+func (r *Record) Add(id snowflake.ID, edits []Edit) {
 	r.Overlapped = len(r.Open) > 0
 	r.Open = slices.DeleteFunc(r.Open, func(open snowflake.ID) bool { return id.Time().Sub(open.Time()) > Lifetime })
 	r.Open = append(r.Open, id)
 	r.Open = r.Open[max(0, len(r.Open)-maxOpen):]
 	r.Last = id
 	for _, edit := range edits {
-		if r.Combined, err = r.Combined.then(edit); err != nil {
-			return err
-		}
+		r.Combined = r.Combined.then(edit)
 	}
-	return nil
 }
 
 // IsOpen reports whether the record waits for an update.
