@@ -106,7 +106,7 @@ func (c *commands) judge(effects map[string]int) {
 		word, _, _ := strings.Cut(p.Content, " ")
 		mayGetNotice := runsOnce || c.r.worker.hasFailedForGood(jobs[p.Interaction])
 		isNoticeOfWorker := p.Content == api.DefaultNotice || (isNotice(p) && mayGetNotice)
-		isOfAnswer := slices.Contains([]string{"answer", "follow-up", "…"}, word)
+		isOfAnswer := slices.Contains([]string{"answer", "follow-up", "poll", "…"}, word)
 		isExpected := isNoticeOfWorker || isOfAnswer || c.rightlySaysUnanswered(p)
 		isOfClick := slices.ContainsFunc(clicks, func(x click) bool { return x.id == p.Interaction })
 		if p.Interaction != 0 && !isExpected && !isOfClick {

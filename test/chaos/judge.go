@@ -122,6 +122,7 @@ func (r *run) judge(ctx context.Context) {
 	}
 	r.judgeOrders(ctx, fates)
 	r.judgeTickets(ctx, fates)
+	r.judgePolls(ctx)
 	if r.worker != nil {
 		r.commands.judge(r.worker.judge(ctx, fates))
 		r.judgeClicks()
@@ -234,7 +235,7 @@ func (r *run) store(ctx context.Context, n *node, want *tally.Want) {
 	items = slices.DeleteFunc(items, func(it api.KVItem) bool {
 		judgedElsewhere := []string{
 			historyPrefix, clockPrefix, markPrefix, orderPrefix, commandPrefix, "botnode/timer/distant/", ballastKey,
-			testbot.BeganPrefix, testbot.RanOnPrefix, testbot.TicketPrefix,
+			testbot.BeganPrefix, testbot.RanOnPrefix, testbot.TicketPrefix, testbot.PollPrefix,
 		}
 		return slices.ContainsFunc(judgedElsewhere, func(prefix string) bool {
 			return strings.HasPrefix(it.Key, prefix)

@@ -35,7 +35,7 @@ func (p posts) before(word string, n int, t time.Time) bool {
 }
 
 // judgedApart are the first words of the texts that test/tally doesn't know.
-var judgedApart = []string{"picture", "receipt", "confirmation", "worker"}
+var judgedApart = []string{"picture", "receipt", "confirmation", "worker", "poll"}
 
 // tallyPosts are the posts that test/tally judges.
 func (r *run) tallyPosts() []sim.Posted {

@@ -79,6 +79,7 @@ type run struct {
 	seen     *seen
 	history  *history
 	commands *commands
+	polls    []poll // only runPolls writes it, and the judge reads it afterwards
 	payments *payments
 	worker   *workerBooks // nil without a worker
 	soak     *soak
@@ -319,6 +320,9 @@ func (r *run) during(ctx context.Context, trouble func(context.Context)) {
 	}
 	if r.o.hasOrders() {
 		load.Go(func() { r.commands.run(ctx) })
+	}
+	if r.o.hasPolls() {
+		load.Go(r.runPolls)
 	}
 	if r.o.flood > 0 {
 		r.flood = &flood{r: r}

@@ -74,6 +74,7 @@ func addCommands(b *botnode.Bot, node string, patience botnode.Option) {
 		return i.RespondEphemeral(fmt.Sprint("answer ", n))
 	})
 	add(DrawCommand, draw)
+	addPolls(b, patience)
 }
 
 func announceAnswer(i *botnode.Interaction, n int) error {
