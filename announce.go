@@ -1,6 +1,7 @@
 package botnode
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -8,7 +9,6 @@ import (
 	"time"
 
 	dgo "github.com/disgoorg/disgo/discord"
-	disgorest "github.com/disgoorg/disgo/rest"
 	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode/fsm"
@@ -81,7 +81,7 @@ type announcement struct {
 	// asFirstAnswer is the message's JSON, if the message was meant as the first answer and Discord already had one.
 	asFirstAnswer []byte
 
-	options []disgorest.RequestOpt // for the request, if the message is sent as a follow-up
+	followUpContext context.Context // that of the request, if the message is sent as a follow-up
 }
 
 // message returns the message with fresh readers for its files, which one request uses up.
@@ -189,7 +189,7 @@ func (c *Context) AnnounceDM(user snowflake.ID, m dgo.MessageCreate) error {
 }
 
 // Announce answers the interaction once the handler's writes have committed: see [Context.Announce]. After Defer, the
-// message is the deferred answer.
+// message is the deferred answer. For a private answer, use [Interaction.AnnounceMessage].
 //
 // The message is sent as a follow-up if the interaction already has another answer, which may be an earlier
 // announcement or DeferUpdate. An ephemeral message after Defer(false) is a follow-up too. Like any
@@ -201,6 +201,9 @@ func (i *Interaction) Announce(content string) error {
 }
 
 // AnnounceMessage is Announce for a whole message. The files of all announced answers are limited to 128 KiB in total.
+// For an answer that only the user sees, pass an ephemeral message:
+//
+//	i.AnnounceMessage(botnode.Text("You have %d coins.", n).WithEphemeral(true))
 func (i *Interaction) AnnounceMessage(m dgo.MessageCreate) error { return i.announce(i.toUser(m)) }
 
 // AnnounceUpdate changes the message whose component was used, like [Interaction.UpdateMessage], but only once the

@@ -5,10 +5,12 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 
 	dgo "github.com/disgoorg/disgo/discord"
 	disgorest "github.com/disgoorg/disgo/rest"
 
+	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/internal/author/interactions"
 	"github.com/botnode/botnode/internal/author/messages"
 	"github.com/botnode/botnode/internal/author/refusal"
@@ -55,6 +57,9 @@ func (c *Context) deliver(a *announcement) (m *dgo.Message, err error) {
 		return nil, err
 	}
 	a.mayBeShown = c.repeat
+	if a.followUpContext == nil {
+		a.followUpContext = c
+	}
 	switch {
 	case a.User != 0:
 		m, err = sendDM(client, a.User, a.message())
@@ -182,7 +187,7 @@ func (a *announcement) updateInChannel(client disgorest.Rest) (updated *dgo.Mess
 
 func (a *announcement) followUp(client disgorest.Rest) (*dgo.Message, error) {
 	a.followedUp = true
-	return client.CreateFollowupMessage(a.Application, a.Token, a.message(), a.options...)
+	return client.CreateFollowupMessage(a.Application, a.Token, a.message(), disgorest.WithCtx(a.followUpContext))
 }
 
 // edit replaces the content of the interaction's first answer. It builds the payload itself, because disgo's type for
@@ -286,11 +291,38 @@ func (a *announcement) replace(client disgorest.Rest, first *dgo.Message) (*dgo.
 	if err := a.endLoading(client, first); err != nil {
 		return nil, err
 	}
+	if err := a.findFollowUp(client, first); err != nil {
+		return nil, err
+	}
 	sent, err := a.followUp(client)
 	if err != nil && refusal.Of(err) == refusal.Temporary {
 		return nil, err
 	}
 	return sent, cmp.Or(err, a.deleteOriginal(client))
+}
+
+// findFollowUp keeps the follow-up that replaces a deferral from being sent again. If first is a stub, an earlier
+// attempt may have sent it, and have lost the response. A public follow-up is then in the channel, soon after the stub.
+func (a *announcement) findFollowUp(client disgorest.Rest, first *dgo.Message) error {
+	if !isStub(first) || a.private() {
+		return nil
+	}
+	const mostPerPage = 100
+	var later []json.RawMessage
+	query := dgo.QueryValues{"after": first.ID, "limit": mostPerPage}
+	err := client.Do(disgorest.GetMessages.Compile(query, first.ChannelID), nil, &later)
+	if err != nil && refusal.Of(err) == refusal.Temporary {
+		return err
+	}
+	for _, m := range later { // there are none if the bot may not read the channel
+		hasSameText := jsonscan.String(jsonscan.Get(m, "content")) == strings.TrimSpace(a.Message.Content)
+		// An announcement with another text still has to be shown after what an earlier run of its handler has sent.
+		isThisAnswer := a.direct || hasSameText
+		if isThisAnswer && idIn(jsonscan.Get(m, "interaction_metadata"), "id") == a.Interaction {
+			a.followUpContext = rest.WithFound(a.followUpContext, m)
+		}
+	}
+	return nil
 }
 
 // discard deletes the first answer in such a way that follow-ups still work.

@@ -8,11 +8,11 @@ import (
 	"sync/atomic"
 
 	dgo "github.com/disgoorg/disgo/discord"
-	disgorest "github.com/disgoorg/disgo/rest"
 	"github.com/disgoorg/snowflake/v2"
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/discord/rest"
 	"github.com/botnode/botnode/internal/author/messages"
 	"github.com/botnode/botnode/internal/events/jsonscan"
 )
@@ -196,7 +196,7 @@ func (i *Interaction) sendResponse(m dgo.MessageCreate) (*dgo.Message, error) {
 	if first {
 		// This message is a follow-up only in some runs. Its own key keeps it from shifting the numbers by which the
 		// handler's other follow-ups are matched with those of earlier runs.
-		a.options = []disgorest.RequestOpt{i.RequestKey(fmt.Sprint("botnode.answer/", i.reply.firsts.Load()))}
+		a.followUpContext = rest.WithNonceKey(i.Context, fmt.Sprint("botnode.answer/", i.reply.firsts.Load()))
 	}
 	sent, err := i.deliver(&a)
 	if err != nil {
@@ -225,7 +225,8 @@ func (i *Interaction) Reply(content string) error {
 	return i.Respond(dgo.MessageCreate{Content: content})
 }
 
-// RespondEphemeral is Respond for a text that only the user sees.
+// RespondEphemeral is Respond for a text that only the user sees. To send such a text after the commit, use
+// [Interaction.AnnounceMessage].
 func (i *Interaction) RespondEphemeral(content string) error {
 	return i.Respond(dgo.MessageCreate{Content: content, Flags: dgo.MessageFlagEphemeral})
 }

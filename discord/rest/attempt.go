@@ -111,6 +111,7 @@ const (
 	attemptKey contextKey = iota
 	nameKey
 	nonceKey
+	foundKey
 	sequenceKey
 	safeKey
 	ungatedKey

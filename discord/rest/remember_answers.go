@@ -43,6 +43,13 @@ func WithName(ctx context.Context, name string) context.Context {
 	return context.WithValue(ctx, nameKey, name)
 }
 
+// WithFound returns a context for the repeat of a request without a nonce, whose answer was lost. object is what the
+// earlier request has created, as the caller has since found it at Discord. It is remembered and returned as the
+// answer, and nothing is sent.
+func WithFound(ctx context.Context, object []byte) context.Context {
+	return context.WithValue(ctx, foundKey, object)
+}
+
 // storeWait is how long a caller waits for its answer to be stored. Without a leader the storing may take much longer.
 // The caller then gets its answer after this time, and the storing goes on in the background.
 const storeWait = 2 * time.Second

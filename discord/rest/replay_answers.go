@@ -226,6 +226,10 @@ func (c *call) runDetached() (*http.Response, error) {
 		awaitStored(c.t.remember(c.event(), nil, answer.Object))
 		c.recall()
 	}
+	if object, isFound := ctx.Value(foundKey).([]byte); isFound {
+		defer release()
+		return c.adopt(object)
+	}
 	done := make(chan outcome, 1)
 	c.onWire = make(chan struct{}, 1)
 	c.attempt.begin()
@@ -245,6 +249,14 @@ func (c *call) runDetached() (*http.Response, error) {
 	case <-c.onWire: // the request goes on without the caller
 		return nil, ctx.Err()
 	}
+}
+
+// adopt remembers and returns an object as the call's answer: see WithFound.
+func (c *call) adopt(object []byte) (*http.Response, error) {
+	closeBody(c.out)
+	answer := Remembered{Name: c.name, Status: http.StatusOK, Body: object, Object: created(c.route, c.path, object)}
+	awaitStored(c.t.remember(c.event(), []Remembered{answer}, ""))
+	return c.replay(answer)
 }
 
 // sending records that the call is waiting for Discord, until the returned function is called.

@@ -147,6 +147,9 @@ func answerScenes() map[string]scene {
 		announceUpdate = func(i *botnode.Interaction) error {
 			return i.AnnounceUpdate(dgo.MessageUpdate{Content: new("u")})
 		}
+		announceSecret = func(i *botnode.Interaction) error {
+			return i.AnnounceMessage(botnode.Text("s").WithEphemeral(true))
+		}
 		followUpSecret = func(i *botnode.Interaction) error {
 			_, err := i.FollowUp(botnode.Text("s").WithEphemeral(true))
 			return err
@@ -174,6 +177,8 @@ func answerScenes() map[string]scene {
 		"file":                    command("a a.txt", respondFile),
 		"defer-file":              command("a a.txt", public, respondFile),
 		"announce":                command("a", announcing("a")),
+		"announce-secret":         command("s (private)", announceSecret),
+		"defer-announce-secret":   command("s (private)", public, announceSecret),
 		"announce-files":          command("a a.txt, a a.txt", public, announceFile, announceFile),
 		"defer-reply-announce":    command("a, b", public, a, announcing("b")),
 		"click-reply":             click("menu, a", a),
