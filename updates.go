@@ -57,11 +57,12 @@ func (c *Context) sendRecorded(a *announcement) error {
 	if err != nil {
 		return err
 	}
-	comesAfterLaterUpdate := c.repeat && record.Last != a.Interaction
+	mayUndoLaterUpdate := c.repeat && record.Last != a.Interaction
+	wasDropped := len(record.Open) > 0 && !record.IsOpen(a.Interaction) // no combined update would wait for it
 	switch {
 	case a.Combined:
 		err = c.sendCombined(*a, &record)
-	case comesAfterLaterUpdate, !record.IsOpen(a.Interaction):
+	case mayUndoLaterUpdate, wasDropped:
 		err = c.acknowledge(a)
 	default:
 		_, err = c.deliver(a)
@@ -157,7 +158,7 @@ func (c *Context) sendCombined(a announcement, record *updates.Record) error {
 func (c *Context) handOverUpdate(store *Store, a *announcement) error {
 	unsent := append([]announcement{*a}, a.Next...)
 	i := slices.IndexFunc(unsent, isRecorded)
-	if i < 0 {
+	if i < 0 || a.Combined {
 		return nil
 	}
 	setting := timerSetting{key: c.timerKey() + ".combined", origin: c.Origin()}
