@@ -239,7 +239,7 @@ func TestSearch(t *testing.T) {
 		}
 		const actions = "restore interrupt forget leave remove wipe demote deploy idle drop parts " +
 			"stop exec-stop env route call overtake own-change gather sick " +
-			"mute run-while-loading late-command late-entitlement fail-command fail-click"
+			"mute run-while-loading late-command late-entitlement fail-command fail-click poll"
 		for action := range strings.FieldsSeq(actions) {
 			if sum.actions[action] == 0 {
 				t.Errorf("none of the fixed seeds has the action %q: choose others with -chaos.list", action)
