@@ -2,6 +2,7 @@ package admin
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/botnode/botnode/admin/api"
 )
@@ -20,7 +21,7 @@ func (r errorRoutes) list(q *request) error {
 		return err
 	}
 	bot := q.URL.Query().Get("bot")
-	handler := q.URL.Query().Get("handler")
+	handler := strings.TrimPrefix(q.URL.Query().Get("handler"), "/") // users know a command as /name
 	if bot != "" && !slices.Contains(q.botNames(), bot) {
 		return q.unknownBot(bot)
 	}

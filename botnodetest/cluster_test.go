@@ -426,6 +426,10 @@ func TestFailuresAreExplained(t *testing.T) {
 			},
 			[]string{`running /greet`, `/greet has no option "whom"`},
 		},
+		"a taken answer": {
+			func(tb *botnodetest.Cluster) { tb.Say("!ping 1").Public().Expect("pong 1") },
+			[]string{`the bot sent "pong 1" (an earlier check has taken it`},
+		},
 		"no button":   {func(tb *botnodetest.Cluster) { tb.Click("tea") }, []string{`unknown custom_id "tea"; the bot's messages have no buttons or menus`}},
 		"no schedule": {func(tb *botnodetest.Cluster) { tb.Tick("x") }, []string{`running the schedule "x"`, `schedule "x" is not active`}},
 		"no message": {

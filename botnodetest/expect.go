@@ -162,11 +162,14 @@ func (s *Sent) instead() string {
 	defer s.c.mu.Unlock()
 	var got []string
 	for _, a := range s.answers() {
+		description := "(" + a.Kind + ", see below)"
 		if text := a.Content.Content; text != "" {
-			got = append(got, fmt.Sprintf("%q", text))
-		} else {
-			got = append(got, "("+a.Kind+", see below)")
+			description = fmt.Sprintf("%q", text)
 		}
+		if s.c.taken[a.index] {
+			description += " (an earlier check has taken it, and Expect looks only at the others)"
+		}
+		got = append(got, description)
 	}
 	if len(got) == 0 {
 		return "; the bot sent nothing"

@@ -48,7 +48,11 @@ func (p *planner) checkHosts() {
 }
 
 func (p *planner) cureOfFailedLook(m *machine) string {
-	cure := cmp.Or(errs.Hint(m.err), "check that `ssh "+m.host.Name+"` logs in")
+	destination := m.host.String()
+	if m.host.Port != 0 {
+		destination = "ssh://" + destination // ssh reads a port only from a URL
+	}
+	cure := cmp.Or(errs.Hint(m.err), "check that `ssh "+destination+"` logs in")
 	if errors.Is(m.err, ssh.ErrUnreachable) && p.known.MadeFor(m.host) {
 		cure += ". If the machine is gone, name another in its place, and add --remove " + nodeName(m.host)
 	}

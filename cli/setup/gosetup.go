@@ -36,7 +36,7 @@ func (r *run) recognizeGo(ctx context.Context) error {
 	case len(r.Command) > 0:
 		return badRequest("leave out -- and what follows it", "this bot is in Go, and has no command")
 	case r.Upgrade:
-		return badRequest("raise botnode's version in go.mod, and run `botnode deploy`",
+		return badRequest("update your clone of botnode, or its version in go.mod, and run `botnode deploy`",
 			"--upgrade doesn't apply to a bot in Go, which has botnode in its own binary")
 	case !hasGoFiles(r.Dir) && !r.Uninstall:
 		return badRequest(hintMainPackage, "this folder has no Go files")

@@ -30,7 +30,9 @@ func CheckUpdate(u dgo.MessageUpdate) error {
 // Check returns the first reason for which Discord would refuse a message, or nil. It doesn't read files.
 func Check(m dgo.MessageCreate) error {
 	var c checker
-	plain := c.text("the content", m.Content, 2000)+len(m.Embeds)+len(m.StickerIDs) > 0 || m.Poll != nil
+	// Discord's documentation exempts white space from the limits of embeds, but not from this one.
+	c.count("the content", utf8.RuneCountInString(m.Content), 2000, "characters")
+	plain := len(strings.TrimSpace(m.Content))+len(m.Embeds)+len(m.StickerIDs) > 0 || m.Poll != nil
 	forward := m.MessageReference != nil && m.MessageReference.Type == dgo.MessageReferenceTypeForward
 	v2 := m.Flags.Has(dgo.MessageFlagIsComponentsV2)
 	switch {

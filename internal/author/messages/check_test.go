@@ -21,6 +21,7 @@ func TestCheck(t *testing.T) {
 		want string
 	}{
 		{dgo.MessageCreate{Content: text(2000)}, ""},
+		{dgo.MessageCreate{Content: " " + text(2000)}, "the content has 2001 characters; the limit is 2000"},
 		{dgo.MessageCreate{Content: text(2001)}, "the content has 2001 characters; the limit is 2000"},
 		{dgo.MessageCreate{Content: " \n"}, "empty"},
 		{dgo.MessageCreate{MessageReference: &dgo.MessageReference{Type: dgo.MessageReferenceTypeForward}}, ""},
