@@ -84,7 +84,11 @@ func (c *Context) isRerunWithValidToken() bool {
 // Discord, and its process may have been paused since the first check.
 func (c *Context) checkDeadlineBeforeCommit(h *handler) error {
 	hasOnlyAnnounced := len(c.answers) > 0 && !c.api.Answered()
-	if !hasOnlyAnnounced || c.acknowledged || !c.needsProofOfAnswer(h) {
+	if !hasOnlyAnnounced || c.acknowledged {
+		return nil
+	}
+	// The commit waits for a deferral that is under way, and the interaction may expire meanwhile.
+	if isDeferred := c.cancelDeferral(); isDeferred || !c.needsProofOfAnswer(h) {
 		return nil
 	}
 	return c.proveAnswer(h)

@@ -219,3 +219,23 @@ func TestAStoppingNodeSendsTheDeferralsThatItOwes(t *testing.T) {
 		c.wantPaid(1)
 	})
 }
+
+// The handler returns in time, while its deferral is on its way.
+func TestNoFailedCommandCommitsWhenItsDeferralIsLate(t *testing.T) {
+	for name, fault := range map[string]sim.Fault{
+		"delay": {Kind: "rest_delay", MS: 1500},
+		"hang":  {Kind: "rest_hang", Bucket: "interactions.callback", Count: 1},
+	} {
+		simtest.Sub(t, name, func(t *testing.T) {
+			c := startApart(t, payBot(works(2100*time.Millisecond)), false)
+			c.interact(payments[0])
+			c.wantPaid(1)
+			c.interact(payments[0])
+			c.inject(fault)
+			c.pass(2050 * time.Millisecond)
+			c.inject(sim.Fault{Kind: "rest_delay"})
+			c.pass(15 * time.Second)
+			c.wantPaidAsAnswered()
+		})
+	}
+}
