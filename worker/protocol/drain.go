@@ -114,7 +114,8 @@ func (l *lifecycle) followDrain(v *view, more bool) {
 	switch {
 	case s.parts.hasBegun:
 		s.waitsLong = l.followOtherParts(v, awaitsEventsUpTo(d.now-youngFor))
-		s.isOver = !hasEvents || d.hasTimedOut()
+		owesAnswer := l.copy.interactions.awaited.anyIsAboutToBeAnswered(d.now)
+		s.isOver = (!hasEvents && !owesAnswer) || d.hasTimedOut()
 	case hasEvents || !l.host.due(timersEndAt):
 		s.drainedAt = 0
 		s.isOver = d.hasTimedOut()

@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -178,7 +179,7 @@ func TestListenerThatWorksBesideItsCollectorIsAwaitedAndListed(t *testing.T) {
 
 func newRigOfTwoShards() *rig {
 	r := newRigWith(link.Settings{Replay: link.ReplayCurrent, RunsParts: true})
-	r.apply(&fsm.Layout{Bot: "default", Total: 2})
+	r.apply(&fsm.Layout{Bot: "default", Total: 2, To: 1})
 	for id := range 2 {
 		shard := fsm.ShardKey{Layout: 2, Index: uint32(id)}
 		r.apply(&fsm.Grant{Bot: "default", Shard: shard, To: r.Self})
@@ -253,6 +254,33 @@ func TestPartsHaltTogetherAfterWorkOutsideListeners(t *testing.T) {
 	}
 	busy.EndRequest(nil, r.now)
 	r.run(requestGap)
+	if idle.isServing() || busy.isServing() {
+		t.Errorf("%+v, %+v", idle.shutdown, busy.shutdown)
+	}
+}
+
+func TestWaitingPartStaysForAnAnswerThatNoListenerAwaits(t *testing.T) {
+	r, idle, busy := newRigOfTwoParts()
+	r.supervisor.Handle(link.Message{Op: link.OpLeave})
+	r.run(5 * time.Second)
+	shard := fsm.ShardKey{Layout: 2, Index: uint32(idle.Shards.IDs[0])}
+	id := (r.wall() - discord.Snowflake(0).Time().UnixMilli()) << 22
+	r.apply(&fsm.Events{
+		Bot: "default", Shard: shard, Epoch: 1, SID: "s", Prev: 1, At: r.wall(),
+		Evs: []fsm.Event{{
+			S: 2, Type: discord.EventInteractionCreate, Guild: discord.Snowflake(2+shard.Index) << 22,
+			Raw: fmt.Appendf(nil, `{"id":"%d","type":2,"token":"t","data":{"name":"x"}}`, id),
+		}},
+	})
+	r.run(0)
+	for _, c := range []*WorkerCopy{idle, busy} {
+		c.Handle(nil, link.Message{Op: link.OpDone, Events: []uint64{c.events.all[0].Pos}})
+	}
+	r.run(2 * time.Second)
+	if !idle.isServing() {
+		t.Fatalf("halted before its answer: %+v", idle.shutdown)
+	}
+	r.run(longestPause)
 	if idle.isServing() || busy.isServing() {
 		t.Errorf("%+v, %+v", idle.shutdown, busy.shutdown)
 	}
