@@ -113,9 +113,7 @@ func (l *lifecycle) followDrain(v *view, more bool) {
 	hasEvents := more || awaitsEventsUpTo(d.now) || l.events.anyIsDelegated()
 	switch {
 	case s.parts.hasBegun:
-		s.waitsLong = l.followOtherParts(v, awaitsEventsUpTo(d.now-youngFor))
-		owesAnswer := l.copy.interactions.awaited.anyIsAboutToBeAnswered(d.now)
-		s.isOver = (!hasEvents && !owesAnswer) || d.hasTimedOut()
+		l.followOtherParts(v, d, hasEvents)
 	case hasEvents || !l.host.due(timersEndAt):
 		s.drainedAt = 0
 		s.isOver = d.hasTimedOut()
@@ -141,6 +139,9 @@ func (l *lifecycle) judgeForDrain(v *view, e *Event) {
 	}
 	e.cameAnyway = l.settings.Replay == link.ReplayNone || !showsThinking(v, l.interaction(e.Entry))
 	e.cameTooLate = e.cameAnyway && l.draining.firstEndedAt != 0
+	if !e.cameTooLate {
+		l.draining.drainedAt = 0 // the event may end before the next step
+	}
 }
 
 // isAwaitedByDrain is false for a running event that doesn't keep its copy. py-cord's listener for an autocompletion

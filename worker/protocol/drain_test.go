@@ -178,7 +178,7 @@ func TestListenerThatWorksBesideItsCollectorIsAwaitedAndListed(t *testing.T) {
 }
 
 func newRigOfTwoShards() *rig {
-	r := newRigWith(link.Settings{Replay: link.ReplayCurrent, RunsParts: true})
+	r := newRigWith(link.Settings{Replay: link.ReplayCurrent, RunsParts: true, Defer: true})
 	r.apply(&fsm.Layout{Bot: "default", Total: 2, To: 1})
 	for id := range 2 {
 		shard := fsm.ShardKey{Layout: 2, Index: uint32(id)}
@@ -277,8 +277,8 @@ func TestWaitingPartStaysForAnAnswerThatNoListenerAwaits(t *testing.T) {
 		c.Handle(nil, link.Message{Op: link.OpDone, Events: []uint64{c.events.all[0].Pos}})
 	}
 	r.run(2 * time.Second)
-	if !idle.isServing() {
-		t.Fatalf("halted before its answer: %+v", idle.shutdown)
+	if !idle.isServing() || !busy.isServing() {
+		t.Fatalf("halted before the answer: %+v, %+v", idle.shutdown, busy.shutdown)
 	}
 	r.run(longestPause)
 	if idle.isServing() || busy.isServing() {

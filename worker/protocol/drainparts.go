@@ -26,16 +26,22 @@ func (l *lifecycle) awaitsOtherPart(v *view) bool {
 	return haltTogether && v.bot.AnyOtherPartWorks(l.Ref.Consumer)
 }
 
-// followOtherParts tells the state whether the copy could halt soon, and reports whether its wait is a long one.
-func (l *lifecycle) followOtherParts(v *view, hasSlowEvent bool) (waitsLong bool) {
-	w := &l.draining.parts
-	if v.me.IsDrained == hasSlowEvent && l.host.committed(w.call) {
-		w.call = l.host.propose(&fsm.ReportDrained{ConsumerRef: l.Ref, ID: l.ID, IsDrained: !hasSlowEvent})
+// followOtherParts brings the drain of a copy up to date that has been over once, and tells the state whether the copy
+// could halt now. It has had its time for timers and requests, so only the commands that it has taken since keep it.
+func (l *lifecycle) followOtherParts(v *view, d drain, hasEvents bool) {
+	s := &l.draining
+	w := &s.parts
+	if hasEvents || s.drainedAt == 0 {
+		s.drainedAt = d.now
 	}
+	owesAnswer := l.copy.interactions.awaited.anyIsAboutToBeAnswered(d.now) && d.now-s.drainedAt < longestPause
+	s.isOver = (!hasEvents && !owesAnswer) || d.hasTimedOut()
+	if v.me.IsDrained != s.isOver && l.host.committed(w.call) {
+		w.call = l.host.propose(&fsm.ReportDrained{ConsumerRef: l.Ref, ID: l.ID, IsDrained: s.isOver})
+	}
+	w.since = cmp.Or(w.since, d.now)
 	if !l.awaitsOtherPart(v) {
 		w.since = 0
-		return false
 	}
-	w.since = cmp.Or(w.since, l.now())
-	return l.host.due(w.since + youngFor)
+	s.waitsLong = w.since != 0 && l.host.due(w.since+youngFor)
 }
