@@ -144,7 +144,7 @@ func (c *commands) problemsOf(x command, shown posts, acknowledged bool, effects
 	if effects > 1 {
 		problems = append(problems, fmt.Sprintf("it has taken effect %d times", effects))
 	}
-	problems = append(problems, c.problemsOfEarlyStart(x)...)
+	problems = append(problems, c.problemsOfEarlyStart(x, shown)...)
 	if c.r.restoredMeanwhile(x.at, last) {
 		return problems
 	}
@@ -180,8 +180,9 @@ func (c *commands) problemsOf(x command, shown posts, acknowledged bool, effects
 	return problems
 }
 
-// problemsOfEarlyStart checks that the worker has begun a command only in a process that had loaded.
-func (c *commands) problemsOfEarlyStart(x command) []string {
+// problemsOfEarlyStart checks that the worker has begun a command only in a process that had loaded. The exception is a
+// use after the login of a command that has never answered, and so may open a form.
+func (c *commands) problemsOfEarlyStart(x command, shown posts) []string {
 	if c.r.worker == nil {
 		return nil
 	}
@@ -189,10 +190,19 @@ func (c *commands) problemsOfEarlyStart(x command) []string {
 	if !hasBegun {
 		return nil
 	}
-	if loadedAt := run.start.Timeline().LoadedAt; loadedAt.IsZero() || run.began.Before(loadedAt) {
-		return []string{"it has begun before its process had loaded"}
+	timeline := run.start.Timeline()
+	if !timeline.LoadedAt.IsZero() && !run.began.Before(timeline.LoadedAt) {
+		return nil
 	}
-	return nil
+	hasAnswered := slices.ContainsFunc(c.all, func(other command) bool {
+		answers := shown.of("answer", other.n)
+		return other.name == x.name && len(answers) > 0 && answers[0].Add(second).Before(run.began)
+	})
+	isNew := x.at.Add(second).After(timeline.IdentifiedAt)
+	if isNew && !hasAnswered {
+		return nil
+	}
+	return []string{"it has begun before its process had loaded"}
 }
 
 // logRequests writes the requests that Discord has got for a command to the test's log.
