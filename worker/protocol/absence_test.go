@@ -225,6 +225,23 @@ func TestCommandThatHasNeverAnsweredWaitsForNothing(t *testing.T) {
 	}
 }
 
+func TestNewCommandThatIsDeferredAlreadyWaitsForTheLoading(t *testing.T) {
+	r := newAbsence(usual)
+	c := r.started[len(r.started)-1]
+	c.AddLink(nil, link.Message{Process: "main"})
+	p := r.connect(c, 0)
+	r.commitAll(slashCommand("unknown", 5))
+	r.run(answerWindow) // the library is reading its guilds
+	p.sendReady(link.Message{Busy: true})
+	p.pass(time.Second)
+	early := r.ran()
+	p.sendReady(link.Message{})
+	p.pass(time.Second)
+	if early != "" || r.ran() != "unknown" {
+		t.Errorf("%q ran during the loading, and %q in all", early, r.ran())
+	}
+}
+
 func TestOnlySlashCommandsWaitForTheLoading(t *testing.T) {
 	r := newAbsence(usual)
 	r.commitAll(slashCommand("old", 5))

@@ -30,14 +30,15 @@ func (d *delivery) joinsQueue(v *view, e *Event) bool {
 	}
 	isLeftToSuccessor := d.takesNoMoreCommands(v) && d.settings.Replay != link.ReplayNone
 	// Without an add-on the loading is only assumed.
-	waitsForLoading := d.addons.reportEvents() && d.copy.life.isLoading() && isKnownToSendMessage(v, in)
+	waitsForLoading := d.addons.reportEvents() && d.copy.life.isLoading() && !mayOpenForm(v, in)
 	return absence.has(e.Entry) || waitsForLoading || isLeftToSuccessor
 }
 
-// isKnownToSendMessage is false for a command that has never answered. It may open a form, which can't follow a
-// deferral, so it doesn't wait where a plain bot would run it.
-func isKnownToSendMessage(v *view, in *Interaction) bool {
-	return v.bot.History(in.Command)&deferral.SentMessage != 0
+// mayOpenForm reports whether a command has neither answered before, nor been deferred. A form can't follow a deferral,
+// so such a command doesn't wait where a plain bot would run it.
+func mayOpenForm(v *view, in *Interaction) bool {
+	isDeferred := v.bot.Deferral(in.recordName).Outcome.MayHaveBeenAccepted()
+	return !isDeferred && v.bot.History(in.Command)&deferral.SentMessage == 0
 }
 
 // showsThinking reports whether an interaction, which may be nil, is a command that the nodes defer while it waits.
@@ -55,7 +56,7 @@ func (d *delivery) takesNoMoreCommands(v *view) bool {
 // who goes on would never be prompt again.
 func (d *delivery) waitsBehindOwnUser(v *view, e *Event) bool {
 	in := d.interaction(e.Entry)
-	if e.isQueued || !showsThinking(v, in) || !isKnownToSendMessage(v, in) {
+	if e.isQueued || !showsThinking(v, in) || mayOpenForm(v, in) {
 		return false
 	}
 	if !e.waitsBehindUser {
