@@ -51,11 +51,17 @@ func testPartsStopTogether(t *testing.T, k shardedKind) {
 		b.Must(err)
 		wait.Until(t, "the command waits", func() bool { return b.countCalls("waits") > i })
 		operator := b.begin(b.living(), command...)
-		b.awaitWorker("only the command's part still drains", func(w api.Worker) bool {
+		// A stopped bot takes no new events. In the other cases, the idle part takes them until both parts halt.
+		draining := 2
+		if command[0] == "stop" {
+			draining = 1
+		}
+		b.awaitWorker(fmt.Sprint(draining, " parts drain, and no other serves"), func(w api.Worker) bool {
 			serving := slices.DeleteFunc(w.Copies, func(cp api.WorkerCopy) bool {
 				return cp.State != "active" && cp.State != "draining"
 			})
-			return len(serving) == 1
+			isActive := func(cp api.WorkerCopy) bool { return cp.State == "active" }
+			return len(serving) == draining && !slices.ContainsFunc(serving, isActive)
 		})
 		open()
 		if code := b.exitCode(operator); code != 0 {
