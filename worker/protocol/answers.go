@@ -141,19 +141,25 @@ func (h *Host) BeginAnswer(state *fsm.State, in *Interaction, kind int) Answer {
 			c.reports.progressChanged = true
 		}
 	}
-	// A form can't follow a deferral, so no node must defer this command again. If the proposal fails, the command's
-	// next use repeats it.
-	shown := deferral.SentMessage
-	if kind >= deferral.Modal {
-		shown = deferral.OpenedModal
-	}
-	matters := shown == deferral.OpenedModal || in.Kind == origin.Command
-	if b := state.Bot(in.Bot); matters && b != nil && state.Allows(fsm.KindAddHistory) {
-		if b.History(in.Command)&shown == 0 {
-			h.propose(&fsm.AddHistory{Bot: in.Bot, Command: in.Command, History: shown})
-		}
-	}
+	h.recordHistory(state, in, kind)
 	return a
+}
+
+// recordHistory has the state remember how a command answers. No node defers one that has opened a form, and a slash
+// command may wait for the loading once it has sent a message. If the proposal fails, the next use repeats it.
+func (h *Host) recordHistory(state *fsm.State, in *Interaction, kind int) {
+	var shown deferral.History
+	switch {
+	case kind >= deferral.Modal:
+		shown = deferral.OpenedModal
+	case in.Kind == origin.Command:
+		shown = deferral.SentMessage
+	default:
+		return
+	}
+	if b := state.Bot(in.Bot); b != nil && b.History(in.Command)&shown == 0 && state.Allows(fsm.KindAddHistory) {
+		h.propose(&fsm.AddHistory{Bot: in.Bot, Command: in.Command, History: shown})
+	}
 }
 
 // EndAnswer records the outcome of a first answer. taken means that the program is told that Discord has accepted it.

@@ -26,8 +26,8 @@ func (l *lifecycle) awaitsOtherPart(v *view) bool {
 	return haltTogether && v.bot.AnyOtherPartWorks(l.Ref.Consumer)
 }
 
-// followOtherParts brings the drain of a copy up to date that has been over once, and tells the state whether the copy
-// could halt now. It has had its time for timers and requests, so only the commands that it has taken since keep it.
+// followOtherParts decides whether a waiting part could halt now, and tells the state. The part has had its time for
+// timers and requests, so only the commands that it has taken since keep it.
 func (l *lifecycle) followOtherParts(v *view, d drain, hasEvents bool) {
 	s := &l.draining
 	w := &s.parts
