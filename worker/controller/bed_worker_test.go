@@ -26,13 +26,14 @@ const patience = 30 * time.Second
 type rules struct {
 	reruns, defers, hasFiles bool
 	hasEmptyFolder           bool // with hasFiles
+	replay                   string
 }
 
 // hello returns the first message of a supervisor. It is the only function that builds link.Settings.
 func (n *node) hello(r rules) link.Message {
 	settings := &link.Settings{
 		Bot: bot, Supervisor: rand.Uint64(), Name: n.self.ID, RunsParts: true, Exclusive: true,
-		Reruns: link.RerunsNever, Defer: r.defers,
+		Reruns: link.RerunsNever, Defer: r.defers, Replay: r.replay,
 		StartTimeoutMS: 600_000, EventTimeoutMS: 600_000, DrainTimeoutMS: 600_000,
 	}
 	if r.reruns {

@@ -81,6 +81,30 @@ func TestNextCopyRunsWhatACrashHasLeft(t *testing.T) {
 	}
 }
 
+func TestNewChatWaitsForFewOldMessages(t *testing.T) {
+	const written = 500
+	for replay, want := range map[string]int{link.ReplayCurrent: 100, link.ReplayAll: written} {
+		withSession(t, func(b *bed) {
+			s := b.joe.supervise(rules{replay: replay})
+			first := s.serve()
+			for range written {
+				first.finish(first.beginMessage())
+			}
+			b.pass(5 * time.Second)
+			first.crash("")
+			second := s.serve()
+			b.say()
+			old := 0
+			for receive(b, "an event", second.events).mode == "mute" {
+				old++
+			}
+			if old != want {
+				t.Errorf("with %q, a new message has come after %d old ones, want %d", replay, old, want)
+			}
+		})
+	}
+}
+
 func TestNewCopyGetsTheOldMessagesOfItsGuildsMuted(t *testing.T) {
 	withSession(t, func(b *bed) {
 		const left = guild + 1

@@ -23,17 +23,24 @@ const (
 	messagesPerChannel = 200
 	// maxMessages bounds the total.
 	maxMessages = 10_000
+	// promptHistory is how many events of the history a copy gets while new chat waits for it. Each takes up to half a
+	// millisecond, and chat that comes late comes in a burst, which a spam filter punishes.
+	promptHistory = 100
 )
 
 // eventsPerView is how many events of the journal messageEvents reads in one view of the state.
 const eventsPerView = 16 * protocol.PageSize
 
 // history returns the journal's events up to the position upTo that put messages into a library's cache, or change them
-// there. guilds is the cache at that position, and intents are the copy's.
-func (c *Copy) history(guilds *cache.Cache, upTo uint64, intents discord.Intents) []*fsm.Entry {
+// there. guilds is the cache at that position, and intents are the copy's. isPrompt means that new events wait for it.
+func (c *Copy) history(guilds *cache.Cache, upTo uint64, intents discord.Intents, isPrompt bool) []*fsm.Entry {
 	var cacheSize int
 	c.host.locked(func() { cacheSize = c.worker.MaxMessages() })
-	entries := chooseHistory(c.messageEvents(upTo), guilds, cacheSize)
+	entries := c.messageEvents(upTo)
+	if isPrompt {
+		entries = entries[max(len(entries)-promptHistory, 0):]
+	}
+	entries = chooseHistory(entries, guilds, cacheSize)
 	for i, e := range entries {
 		r := replay{guilds: guilds, guild: e.Guild, followsMembers: intents.Has(discord.IntentGuildMembers)}
 		entries[i] = &fsm.Entry{Type: e.Type, Guild: e.Guild, Raw: r.rewrite(e.Raw)}

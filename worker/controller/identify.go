@@ -115,15 +115,17 @@ func (c *Copy) setOrigin(startPos uint64, intents discord.Intents, lacksAddon bo
 	bot := c.ref.Bot
 	origin := protocol.Origin{From: startPos, GuildsAt: startPos, Last: startPos}
 	cluster := ""
+	beginsWithPresent := false
 	c.host.viewLocked(func(s *fsm.State) {
 		if b := s.Bot(bot); b != nil {
 			cluster = fmt.Sprint(s.ClusterID, " ", s.Generation)
 			origin.Last = b.LastPos
 		}
-		if c.worker != nil && c.worker.BeginsWithPresent(s, startPos) {
-			origin.GuildsAt = origin.Last
-		}
+		beginsWithPresent = c.worker != nil && c.worker.BeginsWithPresent(s, startPos)
 	})
+	if beginsWithPresent {
+		origin.GuildsAt = origin.Last
+	}
 	past, ok := c.pastAt(origin.GuildsAt)
 	if !ok {
 		c.Fail("the worker's pending events were dropped while it was starting")
@@ -134,7 +136,7 @@ func (c *Copy) setOrigin(startPos uint64, intents discord.Intents, lacksAddon bo
 	c.host.input(func() { c.noteIntents(intents) })
 
 	if !lacksAddon { // only an add-on can keep the listeners from running for old messages
-		origin.History = c.history(guilds, origin.GuildsAt, intents)
+		origin.History = c.history(guilds, origin.GuildsAt, intents, beginsWithPresent)
 	}
 	// The program gets a key with each event: this prefix and the event's position. The prefix keeps the keys of
 	// different clusters and bots apart, and those from before and after a restore.

@@ -428,16 +428,31 @@ func TestLateCommandListsMessagesAsTheyWere(t *testing.T) {
 	}
 }
 
-func TestDrainingCopyLeavesOnlySlashCommands(t *testing.T) {
+func TestDrainingCopyRunsACommandThatMayOpenAForm(t *testing.T) {
 	r := newAbsence(usual)
 	p := r.login(link.Message{}, 500*ms)
 	r.say()
 	p.pass(10 * ms)
 	r.apply(&fsm.RestartConsumer{ConsumerRef: rigWorker, Version: 1, Wait: fsm.NoWait})
 	p.pass(10 * ms)
+	r.commitAll(slashCommand("unknown", 6))
+	p.pass(100 * ms)
+	if want := "MESSAGE_CREATE unknown"; !p.copy.status.isDraining() || r.ran() != want {
+		t.Fatalf("%q ran, want %q", r.ran(), want)
+	}
+}
+
+func TestDrainingCopyLeavesOnlySlashCommands(t *testing.T) {
+	r := newAbsence(usual)
+	p := r.login(link.Message{}, 500*ms)
+	r.commitAll(slashCommand("first", 6))
+	p.pass(10 * ms)
+	r.rememberMessage()
+	r.apply(&fsm.RestartConsumer{ConsumerRef: rigWorker, Version: 1, Wait: fsm.NoWait})
+	p.pass(10 * ms)
 	r.commitAll(slashCommand("command", 5), reacts, clicks)
 	p.pass(100 * ms)
-	if want := "MESSAGE_CREATE MESSAGE_REACTION_ADD click"; !p.copy.status.isDraining() || r.ran() != want {
+	if want := "first MESSAGE_REACTION_ADD click"; !p.copy.status.isDraining() || r.ran() != want {
 		t.Fatalf("%q ran, want %q", r.ran(), want)
 	}
 	for len(r.stops) == 0 {

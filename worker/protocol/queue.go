@@ -29,6 +29,9 @@ func (d *delivery) joinsQueue(v *view, e *Event) bool {
 		return false
 	}
 	isLeftToSuccessor := d.takesNoMoreCommands(v) && d.settings.Replay != link.ReplayNone
+	if mayOpenForm(v, in) && d.copy.life.drain().hasTimeLeft() {
+		isLeftToSuccessor = false
+	}
 	// Without an add-on the loading is only assumed.
 	waitsForLoading := d.addons.reportEvents() && d.copy.life.isLoading() && !mayOpenForm(v, in)
 	return absence.has(e.Entry) || waitsForLoading || isLeftToSuccessor
