@@ -77,37 +77,20 @@ func (t *AdminTokens) clone() AdminTokens {
 	return AdminTokens{Rev: t.Rev, byName: maps.Clone(t.byName)}
 }
 
-func (t *AdminTokens) encode(w *writer) {
-	w.uint(t.Rev)
-	w.uint(uint64(len(t.byName)))
-	for _, k := range t.List() {
-		k.encode(w)
+func (t *AdminTokens) wire(x codec) {
+	x.uint(&t.Rev)
+	for k := range x.counted(t.List(), 36) {
+		k.wire(x)
+		x.put(t.byName, k.Name, k)
 	}
 }
 
-func (t *AdminTokens) decode(r *reader) {
-	t.Rev = r.uint()
-	for range r.count(36) {
-		var k AdminToken
-		k.decode(r)
-		t.byName[k.Name] = k
-	}
-}
-
-func (k *AdminToken) encode(w *writer) {
-	w.string(k.Name)
-	w.bytes(k.Hash[:])
-	w.byte(byte(k.Right))
-	w.int(k.At)
-	w.int(k.Expires)
-}
-
-func (k *AdminToken) decode(r *reader) {
-	k.Name = r.string()
-	r.hash(&k.Hash)
-	k.Right = AdminRight(r.byte())
-	k.At = r.int()
-	k.Expires = r.int()
+func (k *AdminToken) wire(x codec) {
+	x.string(&k.Name)
+	x.hash(&k.Hash)
+	x.byte(&k.Right)
+	x.int(&k.At)
+	x.int(&k.Expires)
 }
 
 // PutAdminToken adds an admin token.
@@ -122,14 +105,9 @@ type PutAdminToken struct {
 // Kind implements Command.
 func (*PutAdminToken) Kind() Kind { return KindPutAdminToken }
 
-func (c *PutAdminToken) encode(w *writer) {
-	w.uint(c.Rev)
-	c.Token.encode(w)
-}
-
-func (c *PutAdminToken) decode(r *reader) {
-	c.Rev = r.uint()
-	c.Token.decode(r)
+func (c *PutAdminToken) wire(x codec) {
+	x.uint(&c.Rev)
+	c.Token.wire(x)
 }
 
 func (c *PutAdminToken) apply(s *State) Result {
@@ -174,14 +152,9 @@ type DropAdminToken struct {
 // Kind implements Command.
 func (*DropAdminToken) Kind() Kind { return KindDropAdminToken }
 
-func (c *DropAdminToken) encode(w *writer) {
-	w.string(c.Name)
-	w.bytes(c.Hash[:])
-}
-
-func (c *DropAdminToken) decode(r *reader) {
-	c.Name = r.string()
-	r.hash(&c.Hash)
+func (c *DropAdminToken) wire(x codec) {
+	x.string(&c.Name)
+	x.hash(&c.Hash)
 }
 
 func (c *DropAdminToken) apply(s *State) Result {

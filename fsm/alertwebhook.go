@@ -43,16 +43,10 @@ type SetAlertWebhook struct {
 // Kind implements Command.
 func (*SetAlertWebhook) Kind() Kind { return KindSetAlertWebhook }
 
-func (c *SetAlertWebhook) encode(w *writer) {
-	w.string(c.Bot)
-	w.uint(c.Rev)
-	w.string(c.URL)
-}
-
-func (c *SetAlertWebhook) decode(r *reader) {
-	c.Bot = r.string()
-	c.Rev = r.uint()
-	c.URL = r.string()
+func (c *SetAlertWebhook) wire(x codec) {
+	x.string(&c.Bot)
+	x.uint(&c.Rev)
+	x.string(&c.URL)
 }
 
 func (c *SetAlertWebhook) apply(s *State) Result {
@@ -67,21 +61,13 @@ func (s *State) anyAlertWebhook() bool {
 	return slices.ContainsFunc(sortedValues(s.bots), func(b *Bot) bool { return b.AlertWebhook.Rev > 0 })
 }
 
-func (u *SecretURL) encode(w *writer) {
-	w.uint(u.Rev)
-	w.string(u.URL)
+func (u *SecretURL) wire(x codec) {
+	x.uint(&u.Rev)
+	x.string(&u.URL)
 }
 
-func (u *SecretURL) decode(r *reader) { *u = SecretURL{Rev: r.uint(), URL: r.string()} }
-
-func (s *State) encodeAlertWebhooks(w *writer) {
+func (s *State) wireAlertWebhooks(x codec) {
 	for _, b := range sortedValues(s.bots) {
-		b.AlertWebhook.encode(w)
-	}
-}
-
-func (s *State) decodeAlertWebhooks(r *reader) {
-	for _, b := range sortedValues(s.bots) {
-		b.AlertWebhook.decode(r)
+		b.AlertWebhook.wire(x)
 	}
 }

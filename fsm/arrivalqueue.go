@@ -53,23 +53,27 @@ func (b *Bot) digestArrivals(sum func(*Entry) Digest) (all Digest) {
 	return all
 }
 
-// write writes an arrival's events to a snapshot. Each item repeats how far the arrival's first event has been cached.
+// write writes an arrival's events to a snapshot.
 func (a *arrival) write(w *sectionWriter) {
 	for _, h := range a.events {
-		w.item(func(e *writer) {
-			e.byte(a.Stage)
-			e.uint(uint64(a.At))
-			h.encode(e)
-			e.bytes(h.slices)
-			e.bool(h.deep)
-		})
+		w.item(func(x codec) { h.wire(x, &a.Arrival) })
 	}
+}
+
+// wire also repeats, for each event, how far the first event of its arrival has been cached.
+func (h *queuedEvent) wire(x codec, first *cache.Arrival) {
+	x.byte(&first.Stage)
+	x.uint(&first.At)
+	h.Entry.wire(x)
+	x.bytes(&h.slices)
+	x.bool(&h.deep)
 }
 
 // loadQueuedEvent restores a queued event from a snapshot.
 func (s *State) loadQueuedEvent(r *reader) error {
-	at := cache.Arrival{Stage: r.byte(), At: int(r.uint())}
-	h := &queuedEvent{Entry: decodeEntry(r), slices: r.bytes(), deep: r.bool()}
+	var at cache.Arrival
+	h := &queuedEvent{Entry: new(Entry)}
+	h.wire(reading(r), &at)
 	b, sh, _ := s.shard(h.Bot, h.Shard)
 	if sh == nil || r.err != nil {
 		r.fail("a queued event refers to an unknown shard")

@@ -30,14 +30,10 @@ func (m BackupMark) isNewerThan(other BackupMark) bool {
 	return cmp.Or(cmp.Compare(m.Index, other.Index), cmp.Compare(m.At, other.At)) > 0
 }
 
-func (m *BackupMark) encode(w *writer) {
-	w.uint(m.Index)
-	w.int(m.At)
-	w.byte(byte(m.Place))
-}
-
-func (m *BackupMark) decode(r *reader) {
-	*m = BackupMark{Index: r.uint(), At: r.int(), Place: BackupPlace(r.byte())}
+func (m *BackupMark) wire(x codec) {
+	x.uint(&m.Index)
+	x.int(&m.At)
+	x.byte(&m.Place)
 }
 
 // BackupFacts outlast a restore: see State.Transplant.
@@ -59,16 +55,10 @@ func (f BackupFacts) Noting(m BackupMark) BackupFacts {
 	return f
 }
 
-func (f *BackupFacts) encode(w *writer) {
-	f.Newest.encode(w)
-	f.OffMachines.encode(w)
-	w.int(f.ErasedAt)
-}
-
-func (f *BackupFacts) decode(r *reader) {
-	f.Newest.decode(r)
-	f.OffMachines.decode(r)
-	f.ErasedAt = r.int()
+func (f *BackupFacts) wire(x codec) {
+	f.Newest.wire(x)
+	f.OffMachines.wire(x)
+	x.int(&f.ErasedAt)
 }
 
 // BackupFacts returns what the state knows of backups.
@@ -106,18 +96,10 @@ func (s *State) anyRolledBack() bool {
 	})
 }
 
-func (s *State) encodeRolledBack(w *writer) {
-	for _, b := range sortedValues(s.bots) {
-		for _, r := range b.Releases.all {
-			w.bool(r.WasRolledBack)
-		}
-	}
-}
-
-func (s *State) decodeRolledBack(r *reader) {
+func (s *State) wireRolledBack(x codec) {
 	for _, b := range sortedValues(s.bots) {
 		for i := range b.Releases.all {
-			b.Releases.all[i].WasRolledBack = r.bool()
+			x.bool(&b.Releases.all[i].WasRolledBack)
 		}
 	}
 }

@@ -1,6 +1,9 @@
 package fsm
 
-import "maps"
+import (
+	"maps"
+	"slices"
+)
 
 // BotToken is a bot's Discord token, sealed (encrypted) with the cluster's secret. That secret isn't in the state, but
 // on the nodes' own disks.
@@ -32,23 +35,15 @@ type botTokens struct {
 	byBot map[string]BotToken
 }
 
-func (t *botTokens) encode(w *writer) {
-	w.uint(uint64(len(t.byBot)))
-	for _, bot := range sortedNames(t.byBot) {
-		k := t.byBot[bot]
-		w.string(bot)
-		w.uint(k.Rev)
-		w.uint(k.Epoch)
-		w.bytes(k.Box)
-	}
-}
-
-func (t *botTokens) decode(r *reader) {
-	for range r.count(4) {
-		bot := r.string()
-		k := BotToken{Rev: r.uint(), Epoch: r.uint()}
-		k.Box = append([]byte(nil), r.bytes()...)
-		t.byBot[bot] = k
+func (t *botTokens) wire(x codec) {
+	for bot, k := range x.entries(&t.byBot, 4) {
+		x.string(bot)
+		x.uint(&k.Rev)
+		x.uint(&k.Epoch)
+		x.bytesOrNil(&k.Box)
+		if x.isReading() {
+			k.Box = slices.Clone(k.Box)
+		}
 	}
 }
 
@@ -69,18 +64,11 @@ type SetBotToken struct {
 // Kind implements Command.
 func (*SetBotToken) Kind() Kind { return KindSetBotToken }
 
-func (c *SetBotToken) encode(w *writer) {
-	w.string(c.Bot)
-	w.uint(c.Rev)
-	w.uint(c.Epoch)
-	w.bytes(c.Box)
-}
-
-func (c *SetBotToken) decode(r *reader) {
-	c.Bot = r.string()
-	c.Rev = r.uint()
-	c.Epoch = r.uint()
-	c.Box = r.bytes()
+func (c *SetBotToken) wire(x codec) {
+	x.string(&c.Bot)
+	x.uint(&c.Rev)
+	x.uint(&c.Epoch)
+	x.bytes(&c.Box)
 }
 
 func (c *SetBotToken) apply(s *State) Result {

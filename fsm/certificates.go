@@ -193,89 +193,44 @@ func (s *State) Standing() Standing {
 	return st
 }
 
-func (t *Trust) encode(w *writer) {
-	w.uint(t.Rev)
-	w.uint(t.Epoch)
-	w.uint(t.Next)
-	w.uint(uint64(len(t.Authorities)))
-	for _, a := range t.Authorities {
-		a.encode(w)
+func (t *Trust) wire(x codec) {
+	x.uint(&t.Rev)
+	x.uint(&t.Epoch)
+	x.uint(&t.Next)
+	for a := range x.list(&t.Authorities, 3) {
+		a.wire(x)
 	}
-	t.Secret.encode(w)
-	w.uint(t.Enrolments)
-	w.uint(uint64(len(t.members)))
-	for _, id := range sortedNames(t.members) {
-		m := t.members[id]
-		w.string(id)
-		w.uint(m.Enrolment)
-		w.uint(m.Holds)
-		w.uint(m.Cert)
-		w.int(m.NotAfter)
+	t.Secret.wire(x)
+	x.uint(&t.Enrolments)
+	for id, m := range x.entries(&t.members, 5) {
+		x.string(id)
+		x.uint(&m.Enrolment)
+		x.uint(&m.Holds)
+		x.uint(&m.Cert)
+		x.int(&m.NotAfter)
 	}
-	w.uint(uint64(len(t.tokens)))
-	for _, id := range sortedNames(t.tokens) {
-		k := t.tokens[id]
-		k.encode(w)
-		w.uint(k.Used)
+	for k := range x.counted(sortedValues(t.tokens), 35) {
+		k.wire(x)
+		x.uint(&k.Used)
+		x.put(t.tokens, k.ID, k)
 	}
 }
 
-func (t *Trust) decode(r *reader) {
-	t.Rev = r.uint()
-	t.Epoch = r.uint()
-	t.Next = r.uint()
-	for range r.count(3) {
-		var a Authority
-		a.decode(r)
-		t.Authorities = append(t.Authorities, a)
-	}
-	t.Secret.decode(r)
-	t.Enrolments = r.uint()
-	for range r.count(5) {
-		id := r.string()
-		t.members[id] = Member{Enrolment: r.uint(), Holds: r.uint(), Cert: r.uint(), NotAfter: r.int()}
-	}
-	for range r.count(35) {
-		var k JoinToken
-		k.decode(r)
-		k.Used = r.uint()
-		t.tokens[k.ID] = k
-	}
+func (a *Authority) wire(x codec) {
+	x.uint(&a.Epoch)
+	x.bytes(&a.Cert)
+	x.bytes(&a.Key)
 }
 
-func (a *Authority) encode(w *writer) {
-	w.uint(a.Epoch)
-	w.bytes(a.Cert)
-	w.bytes(a.Key)
+func (s *SealedSecret) wire(x codec) {
+	x.uint(&s.Epoch)
+	x.uint(&s.Under)
+	x.bytes(&s.Box)
 }
 
-func (a *Authority) decode(r *reader) {
-	a.Epoch = r.uint()
-	a.Cert = r.bytes()
-	a.Key = r.bytes()
-}
-
-func (s *SealedSecret) encode(w *writer) {
-	w.uint(s.Epoch)
-	w.uint(s.Under)
-	w.bytes(s.Box)
-}
-
-func (s *SealedSecret) decode(r *reader) {
-	s.Epoch = r.uint()
-	s.Under = r.uint()
-	s.Box = r.bytes()
-}
-
-// encode leaves Used out, since a command can't set it.
-func (k *JoinToken) encode(w *writer) {
-	w.string(k.ID)
-	w.bytes(k.Hash[:])
-	w.int(k.Expires)
-}
-
-func (k *JoinToken) decode(r *reader) {
-	k.ID = r.string()
-	r.hash(&k.Hash)
-	k.Expires = r.int()
+// wire leaves Used out, since a command can't set it.
+func (k *JoinToken) wire(x codec) {
+	x.string(&k.ID)
+	x.hash(&k.Hash)
+	x.int(&k.Expires)
 }

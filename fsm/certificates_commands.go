@@ -23,16 +23,10 @@ type InitCA struct {
 // Kind implements Command.
 func (*InitCA) Kind() Kind { return KindInitCA }
 
-func (c *InitCA) encode(w *writer) {
-	w.string(c.Node)
-	c.Authority.encode(w)
-	w.int(c.NotAfter)
-}
-
-func (c *InitCA) decode(r *reader) {
-	c.Node = r.string()
-	c.Authority.decode(r)
-	c.NotAfter = r.int()
+func (c *InitCA) wire(x codec) {
+	x.string(&c.Node)
+	c.Authority.wire(x)
+	x.int(&c.NotAfter)
 }
 
 func (c *InitCA) apply(s *State) Result {
@@ -63,16 +57,10 @@ type PutJoinToken struct {
 // Kind implements Command.
 func (*PutJoinToken) Kind() Kind { return KindPutJoinToken }
 
-func (c *PutJoinToken) encode(w *writer) {
-	w.uint(c.Rev)
-	c.Token.encode(w)
-	w.int(c.Now)
-}
-
-func (c *PutJoinToken) decode(r *reader) {
-	c.Rev = r.uint()
-	c.Token.decode(r)
-	c.Now = r.int()
+func (c *PutJoinToken) wire(x codec) {
+	x.uint(&c.Rev)
+	c.Token.wire(x)
+	x.int(&c.Now)
 }
 
 func (c *PutJoinToken) apply(s *State) Result {
@@ -106,8 +94,7 @@ type DropJoinToken struct{ ID string }
 // Kind implements Command.
 func (*DropJoinToken) Kind() Kind { return KindDropJoinToken }
 
-func (c *DropJoinToken) encode(w *writer) { w.string(c.ID) }
-func (c *DropJoinToken) decode(r *reader) { c.ID = r.string() }
+func (c *DropJoinToken) wire(x codec) { x.string(&c.ID) }
 
 func (c *DropJoinToken) apply(s *State) Result {
 	t := &s.trust
@@ -137,24 +124,14 @@ type Enrol struct {
 // Kind implements Command.
 func (*Enrol) Kind() Kind { return KindEnrol }
 
-func (c *Enrol) encode(w *writer) {
-	w.string(c.Token)
-	w.string(c.Node)
-	w.uint(c.Enrolment)
-	w.uint(c.Holds)
-	w.uint(c.Cert)
-	w.int(c.NotAfter)
-	w.int(c.Now)
-}
-
-func (c *Enrol) decode(r *reader) {
-	c.Token = r.string()
-	c.Node = r.string()
-	c.Enrolment = r.uint()
-	c.Holds = r.uint()
-	c.Cert = r.uint()
-	c.NotAfter = r.int()
-	c.Now = r.int()
+func (c *Enrol) wire(x codec) {
+	x.string(&c.Token)
+	x.string(&c.Node)
+	x.uint(&c.Enrolment)
+	x.uint(&c.Holds)
+	x.uint(&c.Cert)
+	x.int(&c.NotAfter)
+	x.int(&c.Now)
 }
 
 func (c *Enrol) apply(s *State) Result {
@@ -201,20 +178,12 @@ type ReportKeys struct {
 // Kind implements Command.
 func (*ReportKeys) Kind() Kind { return KindReportKeys }
 
-func (c *ReportKeys) encode(w *writer) {
-	w.string(c.Node)
-	w.uint(c.Enrolment)
-	w.uint(c.Holds)
-	w.uint(c.Cert)
-	w.int(c.NotAfter)
-}
-
-func (c *ReportKeys) decode(r *reader) {
-	c.Node = r.string()
-	c.Enrolment = r.uint()
-	c.Holds = r.uint()
-	c.Cert = r.uint()
-	c.NotAfter = r.int()
+func (c *ReportKeys) wire(x codec) {
+	x.string(&c.Node)
+	x.uint(&c.Enrolment)
+	x.uint(&c.Holds)
+	x.uint(&c.Cert)
+	x.int(&c.NotAfter)
 }
 
 func (c *ReportKeys) apply(s *State) Result {
@@ -250,16 +219,10 @@ type Rotate struct {
 // Kind implements Command.
 func (*Rotate) Kind() Kind { return KindRotate }
 
-func (c *Rotate) encode(w *writer) {
-	w.uint(c.Rev)
-	c.Authority.encode(w)
-	c.Secret.encode(w)
-}
-
-func (c *Rotate) decode(r *reader) {
-	c.Rev = r.uint()
-	c.Authority.decode(r)
-	c.Secret.decode(r)
+func (c *Rotate) wire(x codec) {
+	x.uint(&c.Rev)
+	c.Authority.wire(x)
+	c.Secret.wire(x)
 }
 
 func (c *Rotate) apply(s *State) Result {

@@ -29,18 +29,11 @@ type OpenClient struct {
 // Kind implements Command.
 func (*OpenClient) Kind() Kind { return KindOpenClient }
 
-func (c *OpenClient) encode(w *writer) {
-	w.string(c.Bot)
-	c.Session.encode(w)
-	w.uint(uint64(c.Room))
-	w.uint(c.Gaps)
-}
-
-func (c *OpenClient) decode(r *reader) {
-	c.Bot = r.string()
-	c.Session.decode(r)
-	c.Room = r.uint32()
-	c.Gaps = r.uint()
+func (c *OpenClient) wire(x codec) {
+	x.string(&c.Bot)
+	c.Session.wire(x)
+	x.uint(&c.Room)
+	x.uint(&c.Gaps)
 }
 
 func (c *OpenClient) apply(s *State) Result {
@@ -104,24 +97,14 @@ type AttachClient struct {
 // Kind implements Command.
 func (*AttachClient) Kind() Kind { return KindAttachClient }
 
-func (c *AttachClient) encode(w *writer) {
-	w.string(c.Bot)
-	w.string(c.SID)
-	w.uint(c.Attach)
-	w.uint(c.Conn)
-	w.int(c.Seq)
-	w.ref(c.Node)
-	w.int(c.Until)
-}
-
-func (c *AttachClient) decode(r *reader) {
-	c.Bot = r.string()
-	c.SID = r.string()
-	c.Attach = r.uint()
-	c.Conn = r.uint()
-	c.Seq = r.int()
-	c.Node = r.ref()
-	c.Until = r.int()
+func (c *AttachClient) wire(x codec) {
+	x.string(&c.Bot)
+	x.string(&c.SID)
+	x.uint(&c.Attach)
+	x.uint(&c.Conn)
+	x.int(&c.Seq)
+	x.ref(&c.Node)
+	x.int(&c.Until)
 }
 
 func (c *AttachClient) apply(s *State) Result {
@@ -165,22 +148,13 @@ type TouchClient struct {
 // Kind implements Command.
 func (*TouchClient) Kind() Kind { return KindTouchClient }
 
-func (c *TouchClient) encode(w *writer) {
-	w.string(c.Bot)
-	w.string(c.SID)
-	w.uint(c.Attach)
-	w.int(c.Seq)
-	w.int(c.Through)
-	w.int(c.Until)
-}
-
-func (c *TouchClient) decode(r *reader) {
-	c.Bot = r.string()
-	c.SID = r.string()
-	c.Attach = r.uint()
-	c.Seq = r.int()
-	c.Through = r.int()
-	c.Until = r.int()
+func (c *TouchClient) wire(x codec) {
+	x.string(&c.Bot)
+	x.string(&c.SID)
+	x.uint(&c.Attach)
+	x.int(&c.Seq)
+	x.int(&c.Through)
+	x.int(&c.Until)
 }
 
 func (c *TouchClient) apply(s *State) Result {
@@ -217,16 +191,10 @@ type CloseClient struct {
 // Kind implements Command.
 func (*CloseClient) Kind() Kind { return KindCloseClient }
 
-func (c *CloseClient) encode(w *writer) {
-	w.string(c.Bot)
-	w.string(c.SID)
-	w.uint(c.Attach)
-}
-
-func (c *CloseClient) decode(r *reader) {
-	c.Bot = r.string()
-	c.SID = r.string()
-	c.Attach = r.uint()
+func (c *CloseClient) wire(x codec) {
+	x.string(&c.Bot)
+	x.string(&c.SID)
+	x.uint(&c.Attach)
 }
 
 func (c *CloseClient) apply(s *State) Result {
@@ -253,14 +221,9 @@ type ExpireClients struct {
 // Kind implements Command.
 func (*ExpireClients) Kind() Kind { return KindExpireClients }
 
-func (c *ExpireClients) encode(w *writer) {
-	w.string(c.Bot)
-	w.int(c.Now)
-}
-
-func (c *ExpireClients) decode(r *reader) {
-	c.Bot = r.string()
-	c.Now = r.int()
+func (c *ExpireClients) wire(x codec) {
+	x.string(&c.Bot)
+	x.int(&c.Now)
 }
 
 func (c *ExpireClients) apply(s *State) Result {

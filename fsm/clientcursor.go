@@ -54,20 +54,12 @@ type BeginClient struct {
 // Kind implements Command.
 func (*BeginClient) Kind() Kind { return KindBeginClient }
 
-func (c *BeginClient) encode(w *writer) {
-	w.string(c.Bot)
-	w.string(c.SID)
-	w.uint(c.Attach)
-	w.int(c.Number)
-	w.uint(c.Pos)
-}
-
-func (c *BeginClient) decode(r *reader) {
-	c.Bot = r.string()
-	c.SID = r.string()
-	c.Attach = r.uint()
-	c.Number = r.int()
-	c.Pos = r.uint()
+func (c *BeginClient) wire(x codec) {
+	x.string(&c.Bot)
+	x.string(&c.SID)
+	x.uint(&c.Attach)
+	x.int(&c.Number)
+	x.uint(&c.Pos)
 }
 
 func (c *BeginClient) apply(s *State) Result {
@@ -147,28 +139,27 @@ func (s *State) anyCounted() bool {
 	return false
 }
 
-func (s *State) encodeCounting(w *writer) {
-	for _, name := range s.BotNames() {
-		b := s.bots[name]
+func (s *State) wireCounting(x codec) {
+	type countedSession struct {
+		bot, sid string
+		Counting
+	}
+	var all []countedSession
+	for _, b := range sortedValues(s.bots) {
 		for _, sid := range b.countedSessions() {
-			c := b.clients.sessions[sid].Counting
-			w.string(name)
-			w.string(sid)
-			w.uint(c.Rules)
-			w.uint(uint64(c.Self))
-			w.uint(uint64(c.Teller))
+			all = append(all, countedSession{b.Name, sid, b.clients.sessions[sid].Counting})
 		}
 	}
-}
-
-func (s *State) decodeCounting(r *reader) {
-	for len(r.b) > 0 && r.err == nil {
-		_, cs, _ := s.clientSession(r.string(), r.string())
-		c := Counting{Rules: r.uint(), Self: snowflake(r), Teller: r.uint32()}
-		if cs == nil || cs.Counted() || !c.Counted() {
-			r.fail("unknown or duplicate proxy session")
-			return
+	for c := range x.uncounted(all) {
+		x.string(&c.bot)
+		x.string(&c.sid)
+		x.uint(&c.Rules)
+		x.uint(&c.Self)
+		x.uint(&c.Teller)
+		_, cs, _ := s.clientSession(c.bot, c.sid)
+		x.require(cs != nil && !cs.Counted() && c.Counted(), "unknown or duplicate proxy session")
+		if x.isReading() && cs != nil {
+			cs.Counting = c.Counting
 		}
-		cs.Counting = c
 	}
 }

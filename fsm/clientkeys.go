@@ -85,28 +85,16 @@ type PutClientKey struct {
 // Kind implements Command.
 func (*PutClientKey) Kind() Kind { return KindPutClientKey }
 
-func (c *PutClientKey) encode(w *writer) {
-	w.string(c.Bot)
-	c.Key.encode(w)
+func (c *PutClientKey) wire(x codec) {
+	x.string(&c.Bot)
+	c.Key.wire(x)
 }
 
-func (c *PutClientKey) decode(r *reader) {
-	c.Bot = r.string()
-	c.Key.decode(r)
-}
-
-func (k *ClientKey) encode(w *writer) {
-	w.string(k.Name)
-	w.bytes(k.Hash[:])
-	w.byte(byte(k.Rights))
-	w.int(k.At)
-}
-
-func (k *ClientKey) decode(r *reader) {
-	k.Name = r.string()
-	r.hash(&k.Hash)
-	k.Rights = Rights(r.byte())
-	k.At = r.int()
+func (k *ClientKey) wire(x codec) {
+	x.string(&k.Name)
+	x.hash(&k.Hash)
+	x.byte(&k.Rights)
+	x.int(&k.At)
 }
 
 func (c *PutClientKey) apply(s *State) Result {
@@ -174,16 +162,10 @@ type DropClientKey struct {
 // Kind implements Command.
 func (*DropClientKey) Kind() Kind { return KindDropClientKey }
 
-func (c *DropClientKey) encode(w *writer) {
-	w.string(c.Bot)
-	w.string(c.Name)
-	w.bytes(c.Hash[:])
-}
-
-func (c *DropClientKey) decode(r *reader) {
-	c.Bot = r.string()
-	c.Name = r.string()
-	r.hash(&c.Hash)
+func (c *DropClientKey) wire(x codec) {
+	x.string(&c.Bot)
+	x.string(&c.Name)
+	x.hash(&c.Hash)
 }
 
 func (c *DropClientKey) apply(s *State) Result {

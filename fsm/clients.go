@@ -219,30 +219,18 @@ func (c *clients) ClientSession(sid string) (ClientSession, bool) {
 // not reopen its session.
 func (b *Bot) OpenMark() uint64 { return b.GapCount + b.clients.ended }
 
-// encodeEnded writes how many sessions of each bot's clients are over.
-func (s *State) encodeEnded(w *writer) {
-	names := slices.DeleteFunc(s.BotNames(), func(name string) bool { return s.bots[name].clients.ended == 0 })
-	w.uint(uint64(len(names)))
-	for _, name := range names {
-		w.string(name)
-		w.uint(s.bots[name].clients.ended)
+// wireEnded stores how many sessions of each bot's clients are over.
+func (s *State) wireEnded(x codec) {
+	const fault = "saved proxy sessions refer to an unknown or duplicate bot"
+	bots := slices.DeleteFunc(sortedValues(s.bots), func(b *Bot) bool { return b.clients.ended == 0 })
+	for b := range x.bots(s, x.counted(bots, 2), fault) {
+		isDuplicate := b.clients.ended > 0
+		x.uint(&b.clients.ended)
+		x.require(!isDuplicate && b.clients.ended > 0, fault)
 	}
 }
 
-func (s *State) decodeEnded(r *reader) {
-	for range r.count(2) {
-		name := r.string()
-		n := r.uint()
-		b := s.bots[name]
-		if b == nil || n == 0 || b.clients.ended > 0 {
-			r.fail("saved proxy sessions refer to an unknown or duplicate bot")
-			return
-		}
-		b.clients.ended = n
-	}
-}
-
-// anyEnded reports whether there is something for encodeEnded to write.
+// anyEnded reports whether there is something for wireEnded to write.
 func (s *State) anyEnded() bool {
 	for _, b := range s.bots {
 		if b.clients.ended > 0 {
@@ -272,30 +260,17 @@ func (c *clients) NextClientExpiry() (at int64, ok bool) {
 	return at, ok
 }
 
-func (cs *ClientSession) encode(w *writer) {
-	w.string(cs.SID)
-	w.string(cs.Key)
-	w.uint(uint64(cs.Shard))
-	w.uint(uint64(cs.Shards))
-	w.uint(cs.Intents)
-	w.int(cs.Base)
-	w.uint(cs.First)
-	w.ref(cs.Node)
-	w.int(cs.Until)
-	w.uint(cs.Conn)
-}
-
-func (cs *ClientSession) decode(r *reader) {
-	cs.SID = r.string()
-	cs.Key = r.string()
-	cs.Shard = r.uint32()
-	cs.Shards = r.uint32()
-	cs.Intents = r.uint()
-	cs.Base = r.int()
-	cs.First = r.uint()
-	cs.Node = r.ref()
-	cs.Until = r.int()
-	cs.Conn = r.uint()
+func (cs *ClientSession) wire(x codec) {
+	x.string(&cs.SID)
+	x.string(&cs.Key)
+	x.uint(&cs.Shard)
+	x.uint(&cs.Shards)
+	x.uint(&cs.Intents)
+	x.int(&cs.Base)
+	x.uint(&cs.First)
+	x.ref(&cs.Node)
+	x.int(&cs.Until)
+	x.uint(&cs.Conn)
 }
 
 // noteApplication keeps READY's application object, which a client's READY repeats.
@@ -305,49 +280,28 @@ func (b *Bot) noteApplication(ready []byte) {
 	}
 }
 
-// encodeClients writes keys and sessions.
-func (b *Bot) encodeClients(w *writer) {
-	w.bytes(b.Application)
-	w.uint(uint64(len(b.clients.keys)))
-	for _, k := range b.ClientKeys() {
-		k.encode(w)
+// wireClients stores keys and sessions.
+func (b *Bot) wireClients(x codec) {
+	x.bytesOrNil(&b.Application)
+	for k := range x.counted(b.ClientKeys(), 36) {
+		k.wire(x)
+		if x.isReading() {
+			b.clients.putKey(k)
+		}
 	}
-	w.uint(uint64(len(b.clients.dropped)))
-	for _, name := range sortedNames(b.clients.dropped) {
-		w.string(name)
-		w.int(b.clients.dropped[name])
+	for name, at := range x.entries(&b.clients.dropped, 2) {
+		x.string(name)
+		x.int(at)
 	}
-	w.uint(uint64(len(b.clients.sessions)))
-	for _, sid := range sortedNames(b.clients.sessions) {
-		cs := b.clients.sessions[sid]
-		cs.encode(w)
-		w.uint(cs.Attach)
-		w.int(cs.Seq)
-		w.int(cs.Through)
-	}
-}
-
-func (b *Bot) decodeClients(r *reader) {
-	b.Application = r.bytes()
-	if len(b.Application) == 0 {
-		b.Application = nil
-	}
-	for range r.count(36) {
-		var k ClientKey
-		k.decode(r)
-		b.clients.putKey(k)
-	}
-	for range r.count(2) {
-		name := r.string()
-		b.clients.dropped[name] = r.int()
-	}
-	for range r.count(13) {
-		cs := new(ClientSession)
-		cs.decode(r)
-		cs.Attach = r.uint()
-		cs.Seq = r.int()
-		cs.Through = r.int()
-		b.clients.sessions[cs.SID] = cs
-		b.clients.intents |= discord.Intents(cs.Intents)
+	for cs := range x.counted(sortedValues(b.clients.sessions), 13) {
+		cs = x.orNew(cs)
+		cs.wire(x)
+		x.uint(&cs.Attach)
+		x.int(&cs.Seq)
+		x.int(&cs.Through)
+		if x.isReading() {
+			b.clients.sessions[cs.SID] = cs
+			b.clients.intents |= discord.Intents(cs.Intents)
+		}
 	}
 }

@@ -181,8 +181,8 @@ const (
 type Command interface {
 	// Kind is the number with which the command's bytes begin.
 	Kind() Kind
-	encode(w *writer)
-	decode(r *reader)
+	// wire lists the command's fields, for writing and for reading.
+	wire(x codec)
 	// apply checks the guard and, if it holds, changes the state. It may keep slices of the
 	// command's bytes only if retainsBytes says so.
 	apply(s *State) Result
@@ -363,7 +363,7 @@ func Encode(generation uint64, cmd Command) []byte {
 	w := writer{b: bigbuf.Grow(nil, sizeHint(cmd))}
 	w.kind(cmd.Kind())
 	w.uint(generation)
-	cmd.encode(&w)
+	cmd.wire(writing(&w))
 	return w.b
 }
 
@@ -406,6 +406,6 @@ func Decode(b []byte) (generation uint64, cmd Command, err error) {
 		return generation, nil, &UnknownKindError{Kind: kind}
 	}
 	cmd = blank()
-	cmd.decode(&r)
+	cmd.wire(reading(&r))
 	return generation, cmd, r.end()
 }

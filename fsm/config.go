@@ -190,16 +190,10 @@ type Configure struct {
 // Kind implements Command.
 func (*Configure) Kind() Kind { return KindConfigure }
 
-func (c *Configure) encode(w *writer) {
-	w.string(c.Bot)
-	w.uint(c.Rev)
-	w.bytes(c.Config)
-}
-
-func (c *Configure) decode(r *reader) {
-	c.Bot = r.string()
-	c.Rev = r.uint()
-	c.Config = r.bytes()
+func (c *Configure) wire(x codec) {
+	x.string(&c.Bot)
+	x.uint(&c.Rev)
+	x.bytes(&c.Config)
 }
 
 func (c *Configure) apply(s *State) Result {
@@ -272,18 +266,11 @@ type Layout struct {
 // Kind implements Command.
 func (*Layout) Kind() Kind { return KindLayout }
 
-func (c *Layout) encode(w *writer) {
-	w.string(c.Bot)
-	w.uint(uint64(c.Total))
-	w.uint(uint64(c.From))
-	w.uint(uint64(c.To))
-}
-
-func (c *Layout) decode(r *reader) {
-	c.Bot = r.string()
-	c.Total = r.uint32()
-	c.From = r.uint32()
-	c.To = r.uint32()
+func (c *Layout) wire(x codec) {
+	x.string(&c.Bot)
+	x.uint(&c.Total)
+	x.uint(&c.From)
+	x.uint(&c.To)
 }
 
 // MaxShards bounds a layout.
@@ -348,16 +335,10 @@ type Interests struct {
 // Kind implements Command.
 func (*Interests) Kind() Kind { return KindInterests }
 
-func (c *Interests) encode(w *writer) {
-	w.string(c.Bot)
-	w.uint(c.Rev)
-	encodeInterests(w, c.List)
-}
-
-func (c *Interests) decode(r *reader) {
-	c.Bot = r.string()
-	c.Rev = r.uint()
-	c.List = decodeInterests(r)
+func (c *Interests) wire(x codec) {
+	x.string(&c.Bot)
+	x.uint(&c.Rev)
+	wireInterests(x, &c.List)
 }
 
 func (c *Interests) apply(s *State) Result {

@@ -22,43 +22,24 @@ type Ack struct {
 // Kind implements Command.
 func (*Ack) Kind() Kind { return KindAck }
 
-func (c *Ack) encode(w *writer) {
-	c.ConsumerRef.encode(w)
-	w.uint(c.ID)
-	c.Progress.encode(w)
-	c.Counters.encode(w)
-	w.bool(c.CaughtUp)
-	w.bool(c.Last)
-	// A report without the later fields has the bytes that nodes of older rules can read.
-	if c.Runs != (Runs{}) || c.Awaited.Seq != 0 {
-		c.Runs.encode(w)
-	}
-	if c.Awaited.Seq != 0 {
-		c.Awaited.encode(w)
-	}
-}
-
-func (c *Ack) decode(r *reader) {
-	c.ConsumerRef.decode(r)
-	c.ID = r.uint()
-	c.Progress.decode(r)
-	c.Counters.decode(r)
-	c.CaughtUp = r.bool()
-	c.Last = r.bool()
-	if len(r.b) == 0 {
+func (c *Ack) wire(x codec) {
+	c.ConsumerRef.wire(x)
+	x.uint(&c.ID)
+	c.Progress.wire(x)
+	c.Counters.wire(x)
+	x.bool(&c.CaughtUp)
+	x.bool(&c.Last)
+	if !x.hasMore(c.Runs != Runs{} || c.Awaited.Seq != 0) {
 		return
 	}
-	c.Runs.decode(r)
-	if len(r.b) == 0 {
-		if c.Runs == (Runs{}) {
-			r.fail("a report has empty counts of runs")
-		}
+	c.Runs.wire(x)
+	if !x.hasMore(c.Awaited.Seq != 0) {
+		x.require(c.Runs != Runs{}, "a report has empty counts of runs")
 		return
 	}
-	c.Awaited.decode(r)
-	if c.Awaited.Seq == 0 || max(len(c.Awaited.Interactions), len(c.Awaited.Interrupted)) > MaxAwaited {
-		r.fail("a report has an invalid list of unanswered interactions")
-	}
+	c.Awaited.wire(x)
+	longest := max(len(c.Awaited.Interactions), len(c.Awaited.Interrupted))
+	x.require(c.Awaited.Seq != 0 && longest <= MaxAwaited, "a report has an invalid list of unanswered interactions")
 }
 
 func (c *Ack) apply(s *State) Result {

@@ -16,16 +16,10 @@ type RestartConsumer struct {
 // Kind implements Command.
 func (*RestartConsumer) Kind() Kind { return KindRestartConsumer }
 
-func (c *RestartConsumer) encode(w *writer) {
-	c.ConsumerRef.encode(w)
-	w.uint(c.Version)
-	c.Wait.encodeLast(w)
-}
-
-func (c *RestartConsumer) decode(r *reader) {
-	c.ConsumerRef.decode(r)
-	c.Version = r.uint()
-	c.Wait.decodeLast(r)
+func (c *RestartConsumer) wire(x codec) {
+	c.ConsumerRef.wire(x)
+	x.uint(&c.Version)
+	c.Wait.wireLast(x)
 }
 
 func (c *RestartConsumer) apply(s *State) Result { return c.restart(s, true) }
@@ -50,15 +44,9 @@ func (s *State) anyLastRestart() bool {
 	return slices.ContainsFunc(s.allConsumers(), func(c *Consumer) bool { return c.lastRestart > 0 })
 }
 
-func (s *State) encodeLastRestarts(w *writer) {
+func (s *State) wireLastRestarts(x codec) {
 	for _, c := range s.allConsumers() {
-		w.uint(c.lastRestart)
-	}
-}
-
-func (s *State) decodeLastRestarts(r *reader) {
-	for _, c := range s.allConsumers() {
-		c.lastRestart = r.uint()
+		x.uint(&c.lastRestart)
 	}
 }
 

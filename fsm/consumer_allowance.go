@@ -31,28 +31,16 @@ type Allow struct {
 // Kind implements Command.
 func (*Allow) Kind() Kind { return KindAllow }
 
-func (a *Allowance) encode(w *writer) {
-	w.uint(a.Seq)
-	w.uint(a.UpTo)
-	w.bool(a.IsLast)
+func (a *Allowance) wire(x codec) {
+	x.uint(&a.Seq)
+	x.uint(&a.UpTo)
+	x.bool(&a.IsLast)
 }
 
-func (a *Allowance) decode(r *reader) {
-	a.Seq = r.uint()
-	a.UpTo = r.uint()
-	a.IsLast = r.bool()
-}
-
-func (c *Allow) encode(w *writer) {
-	c.ConsumerRef.encode(w)
-	w.uint(c.ID)
-	c.Allowance.encode(w)
-}
-
-func (c *Allow) decode(r *reader) {
-	c.ConsumerRef.decode(r)
-	c.ID = r.uint()
-	c.Allowance.decode(r)
+func (c *Allow) wire(x codec) {
+	c.ConsumerRef.wire(x)
+	x.uint(&c.ID)
+	c.Allowance.wire(x)
 }
 
 func (c *Allow) apply(s *State) Result {

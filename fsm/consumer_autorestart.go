@@ -34,22 +34,15 @@ func (a *AutoRestart) InARowWith(release uint64, maxMemory int64) uint64 {
 	return a.InARow
 }
 
-func (a *AutoRestart) encode(w *writer) {
-	w.uint(a.Copy)
-	w.int(a.At)
-	w.int(a.Scheduled)
-	w.string(a.Why)
-	w.uint(a.Release)
-	w.int(a.ServedMS)
-	w.uint(a.InARow)
-	w.int(a.MaxMemory)
-}
-
-func (a *AutoRestart) decode(r *reader) {
-	*a = AutoRestart{
-		Copy: r.uint(), At: r.int(), Scheduled: r.int(), Why: r.string(), Release: r.uint(), ServedMS: r.int(),
-		InARow: r.uint(), MaxMemory: r.int(),
-	}
+func (a *AutoRestart) wire(x codec) {
+	x.uint(&a.Copy)
+	x.int(&a.At)
+	x.int(&a.Scheduled)
+	x.string(&a.Why)
+	x.uint(&a.Release)
+	x.int(&a.ServedMS)
+	x.uint(&a.InARow)
+	x.int(&a.MaxMemory)
 }
 
 // autoRestarts is what a worker's main consumer remembers of such restarts.
@@ -79,14 +72,9 @@ type RestartBySetting struct {
 // Kind implements Command.
 func (*RestartBySetting) Kind() Kind { return KindRestartBySetting }
 
-func (c *RestartBySetting) encode(w *writer) {
-	c.AutoRestart.encode(w)
-	c.Restart.encode(w)
-}
-
-func (c *RestartBySetting) decode(r *reader) {
-	c.AutoRestart.decode(r)
-	c.Restart.decode(r)
+func (c *RestartBySetting) wire(x codec) {
+	c.AutoRestart.wire(x)
+	c.Restart.wire(x)
 }
 
 func (c *RestartBySetting) apply(s *State) Result {
@@ -133,16 +121,9 @@ func (s *State) anyAutoRestart() bool {
 	return slices.ContainsFunc(s.allConsumers(), func(c *Consumer) bool { return c.autoRestarts != autoRestarts{} })
 }
 
-func (s *State) encodeAutoRestarts(w *writer) {
+func (s *State) wireAutoRestarts(x codec) {
 	for _, c := range s.allConsumers() {
-		c.autoRestarts.last.encode(w)
-		w.int(c.autoRestarts.lastScheduled)
-	}
-}
-
-func (s *State) decodeAutoRestarts(r *reader) {
-	for _, c := range s.allConsumers() {
-		c.autoRestarts.last.decode(r)
-		c.autoRestarts.lastScheduled = r.int()
+		c.autoRestarts.last.wire(x)
+		x.int(&c.autoRestarts.lastScheduled)
 	}
 }

@@ -7,14 +7,9 @@ package fsm
 // ConsumerRef names a consumer in a command.
 type ConsumerRef struct{ Bot, Consumer string }
 
-func (c *ConsumerRef) encode(w *writer) {
-	w.string(c.Bot)
-	w.string(c.Consumer)
-}
-
-func (c *ConsumerRef) decode(r *reader) {
-	c.Bot = r.string()
-	c.Consumer = r.string()
+func (c *ConsumerRef) wire(x codec) {
+	x.string(&c.Bot)
+	x.string(&c.Consumer)
 }
 
 // noCopy is the result of a command whose copy or consumer is gone.
@@ -57,27 +52,14 @@ type Offer struct {
 // Kind implements Command.
 func (*Offer) Kind() Kind { return KindOffer }
 
-func (c *Offer) encode(w *writer) {
-	c.ConsumerRef.encode(w)
-	c.Copy.encodeOffer(w)
-	w.bool(c.Running)
-	if !c.Shards.IsZero() { // any other offer has the bytes that nodes of older rules can read
-		c.Shards.encode(w)
-		w.uint(c.Parent)
-	}
-}
-
-func (c *Offer) decode(r *reader) {
-	c.ConsumerRef.decode(r)
-	c.Copy.decodeOffer(r)
-	c.Running = r.bool()
-	if len(r.b) == 0 {
-		return
-	}
-	c.Shards.decode(r)
-	c.Parent = r.uint()
-	if c.Shards.IsZero() {
-		r.fail("the offer for a part names no shards")
+func (c *Offer) wire(x codec) {
+	c.ConsumerRef.wire(x)
+	c.Copy.wireOffer(x)
+	x.bool(&c.Running)
+	if x.hasMore(!c.Shards.IsZero()) {
+		c.Shards.wire(x)
+		x.uint(&c.Parent)
+		x.require(!c.Shards.IsZero(), "the offer for a part names no shards")
 	}
 }
 
@@ -166,18 +148,11 @@ type BeginCopy struct {
 // Kind implements Command.
 func (*BeginCopy) Kind() Kind { return KindBeginCopy }
 
-func (c *BeginCopy) encode(w *writer) {
-	c.ConsumerRef.encode(w)
-	w.uint(c.ID)
-	w.uint(c.Intents)
-	w.int(c.Now)
-}
-
-func (c *BeginCopy) decode(r *reader) {
-	c.ConsumerRef.decode(r)
-	c.ID = r.uint()
-	c.Intents = r.uint()
-	c.Now = r.int()
+func (c *BeginCopy) wire(x codec) {
+	c.ConsumerRef.wire(x)
+	x.uint(&c.ID)
+	x.uint(&c.Intents)
+	x.int(&c.Now)
 }
 
 func (c *BeginCopy) apply(s *State) Result {
@@ -238,62 +213,38 @@ type Ending struct {
 // Kind implements Command.
 func (*UpdateCopy) Kind() Kind { return KindUpdateCopy }
 
-func (c *UpdateCopy) encode(w *writer) {
-	c.ConsumerRef.encode(w)
-	w.uint(c.ID)
-	w.byte(byte(c.State))
-	w.string(c.Why)
-	w.bool(c.Failed)
-	w.uint(uint64(len(c.Suspects)))
-	for _, pos := range c.Suspects {
-		w.uint(pos)
+func (c *UpdateCopy) wire(x codec) {
+	c.ConsumerRef.wire(x)
+	x.uint(&c.ID)
+	x.byte(&c.State)
+	x.string(&c.Why)
+	x.bool(&c.Failed)
+	x.uints(&c.Suspects)
+	if !x.hasMore(c.IsManager || c.Ending != Ending{}) {
+		return
 	}
-	// A command without the later fields has the bytes that nodes of older rules can read.
-	if c.IsManager || c.Ending != (Ending{}) {
-		w.bool(c.IsManager)
+	x.bool(&c.IsManager)
+	if !x.hasMore(c.Ending != Ending{}) {
+		x.require(c.IsManager, "a copy is marked as no manager")
+		return
 	}
-	if c.Ending != (Ending{}) {
-		w.uint(c.Ending.Interrupted)
-		w.bool(c.Ending.Blameless)
-	}
-	if c.Ending.IsShortLived || c.Ending.IsLost {
-		w.bool(c.Ending.IsShortLived)
-	}
-	if c.Ending.IsLost {
-		w.bool(true)
-	}
+	c.Ending.wireLast(x)
 }
 
-func (c *UpdateCopy) decode(r *reader) {
-	c.ConsumerRef.decode(r)
-	c.ID = r.uint()
-	c.State = CopyState(r.byte())
-	c.Why = r.string()
-	c.Failed = r.bool()
-	for range r.count(1) {
-		c.Suspects = append(c.Suspects, r.uint())
-	}
-	if len(r.b) == 0 {
-		return
-	}
-	c.IsManager = r.bool()
-	if len(r.b) == 0 {
-		if !c.IsManager {
-			r.fail("a copy is marked as no manager")
-		}
-		return
-	}
-	c.Ending = Ending{Interrupted: r.uint(), Blameless: r.bool()}
+// wireLast stores the ending as the last field of a command. The flags at its end are left out if they are false.
+func (e *Ending) wireLast(x codec) {
+	x.uint(&e.Interrupted)
+	x.bool(&e.Blameless)
 	endsWithFalse := false
-	for _, field := range []*bool{&c.Ending.IsShortLived, &c.Ending.IsLost} {
-		if len(r.b) > 0 {
-			*field = r.bool()
-			endsWithFalse = !*field
-		}
+	if x.hasMore(e.IsShortLived || e.IsLost) {
+		x.bool(&e.IsShortLived)
+		endsWithFalse = !e.IsShortLived
 	}
-	if c.Ending == (Ending{}) || endsWithFalse {
-		r.fail("a copy's end is reported with empty fields")
+	if x.hasMore(e.IsLost) {
+		x.bool(&e.IsLost)
+		endsWithFalse = !e.IsLost
 	}
+	x.require(*e != Ending{} && !endsWithFalse, "a copy's end is reported with empty fields")
 }
 
 func (c *UpdateCopy) apply(s *State) Result {
@@ -334,16 +285,10 @@ type Leave struct {
 // Kind implements Command.
 func (*Leave) Kind() Kind { return KindLeave }
 
-func (c *Leave) encode(w *writer) {
-	c.ConsumerRef.encode(w)
-	w.uint(c.Supervisor)
-	w.ref(c.Node)
-}
-
-func (c *Leave) decode(r *reader) {
-	c.ConsumerRef.decode(r)
-	c.Supervisor = r.uint()
-	c.Node = r.ref()
+func (c *Leave) wire(x codec) {
+	c.ConsumerRef.wire(x)
+	x.uint(&c.Supervisor)
+	x.ref(&c.Node)
 }
 
 func (c *Leave) apply(s *State) Result {

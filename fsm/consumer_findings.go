@@ -37,15 +37,9 @@ func (c *Consumer) UnsafeOverlap() string {
 
 func (f *Findings) fields() []*string { return []*string{&f.StateFile, &f.Cache, &f.Database, &f.Job} }
 
-func (f *Findings) encode(w *writer) {
+func (f *Findings) wire(x codec) {
 	for _, text := range f.fields() {
-		w.string(*text)
-	}
-}
-
-func (f *Findings) decode(r *reader) {
-	for _, text := range f.fields() {
-		*text = r.string()
+		x.string(text)
 	}
 }
 
@@ -61,16 +55,10 @@ type ReportFindings struct {
 // Kind implements Command.
 func (*ReportFindings) Kind() Kind { return KindReportFindings }
 
-func (c *ReportFindings) encode(w *writer) {
-	c.ConsumerRef.encode(w)
-	w.uint(c.ID)
-	c.Findings.encode(w)
-}
-
-func (c *ReportFindings) decode(r *reader) {
-	c.ConsumerRef.decode(r)
-	c.ID = r.uint()
-	c.Findings.decode(r)
+func (c *ReportFindings) wire(x codec) {
+	c.ConsumerRef.wire(x)
+	x.uint(&c.ID)
+	c.Findings.wire(x)
 }
 
 func (c *ReportFindings) apply(s *State) Result {
@@ -103,14 +91,8 @@ func (s *State) anyFindings() bool {
 	return slices.ContainsFunc(s.allCopies(), func(cp *Copy) bool { return cp.Findings != Findings{} })
 }
 
-func (s *State) encodeFindings(w *writer) {
+func (s *State) wireFindings(x codec) {
 	for _, cp := range s.allCopies() {
-		cp.Findings.encode(w)
-	}
-}
-
-func (s *State) decodeFindings(r *reader) {
-	for _, cp := range s.allCopies() {
-		cp.Findings.decode(r)
+		cp.Findings.wire(x)
 	}
 }

@@ -26,14 +26,9 @@ type Hazard struct {
 // position of the last event that the copy may run. A copy without one may run new events until it stops.
 const NoDrainLimit = math.MaxUint64
 
-func (h *Hazard) encode(w *writer) {
-	w.byte(byte(h.Level))
-	w.string(h.Why)
-}
-
-func (h *Hazard) decode(r *reader) {
-	h.Level = HazardLevel(r.byte())
-	h.Why = r.string()
+func (h *Hazard) wire(x codec) {
+	x.byte(&h.Level)
+	x.string(&h.Why)
 }
 
 // ReportHazard records a copy's hazard.
@@ -48,16 +43,10 @@ type ReportHazard struct {
 // Kind implements Command.
 func (*ReportHazard) Kind() Kind { return KindReportHazard }
 
-func (c *ReportHazard) encode(w *writer) {
-	c.ConsumerRef.encode(w)
-	w.uint(c.ID)
-	c.Hazard.encode(w)
-}
-
-func (c *ReportHazard) decode(r *reader) {
-	c.ConsumerRef.decode(r)
-	c.ID = r.uint()
-	c.Hazard.decode(r)
+func (c *ReportHazard) wire(x codec) {
+	c.ConsumerRef.wire(x)
+	x.uint(&c.ID)
+	c.Hazard.wire(x)
 }
 
 func (c *ReportHazard) apply(s *State) Result {
@@ -77,14 +66,8 @@ func (s *State) anyHazard() bool {
 	return slices.ContainsFunc(s.allCopies(), func(cp *Copy) bool { return cp.Hazard != Hazard{} })
 }
 
-func (s *State) encodeHazards(w *writer) {
+func (s *State) wireHazards(x codec) {
 	for _, cp := range s.allCopies() {
-		cp.Hazard.encode(w)
-	}
-}
-
-func (s *State) decodeHazards(r *reader) {
-	for _, cp := range s.allCopies() {
-		cp.Hazard.decode(r)
+		cp.Hazard.wire(x)
 	}
 }

@@ -36,20 +36,12 @@ type DescribeCopy struct {
 // Kind implements Command.
 func (*DescribeCopy) Kind() Kind { return KindDescribeCopy }
 
-func (c *DescribeCopy) encode(w *writer) {
-	c.ConsumerRef.encode(w)
-	w.uint(c.ID)
-	w.string(c.Handover)
-	w.string(c.Lingers)
-	w.bool(c.Defers)
-}
-
-func (c *DescribeCopy) decode(r *reader) {
-	c.ConsumerRef.decode(r)
-	c.ID = r.uint()
-	c.Handover = r.string()
-	c.Lingers = r.string()
-	c.Defers = r.bool()
+func (c *DescribeCopy) wire(x codec) {
+	c.ConsumerRef.wire(x)
+	x.uint(&c.ID)
+	x.string(&c.Handover)
+	x.string(&c.Lingers)
+	x.bool(&c.Defers)
 }
 
 // Changes reports whether the command would have an effect on a consumer's copy.
@@ -94,14 +86,9 @@ type EndLingering struct {
 // Kind implements Command.
 func (*EndLingering) Kind() Kind { return KindEndLingering }
 
-func (c *EndLingering) encode(w *writer) {
-	c.ConsumerRef.encode(w)
-	w.uint(c.ID)
-}
-
-func (c *EndLingering) decode(r *reader) {
-	c.ConsumerRef.decode(r)
-	c.ID = r.uint()
+func (c *EndLingering) wire(x codec) {
+	c.ConsumerRef.wire(x)
+	x.uint(&c.ID)
 }
 
 func (c *EndLingering) apply(s *State) Result {
@@ -129,22 +116,14 @@ func (s *State) anyLingering() bool {
 	})
 }
 
-func (s *State) encodeLingering(w *writer) {
+func (s *State) wireLingering(x codec) {
 	for _, c := range s.allConsumers() {
-		w.bool(c.Defers)
-		for _, cp := range c.Copies {
-			w.string(cp.Handover)
-			w.string(cp.Lingers)
-			w.bool(cp.Dismissed)
-		}
-	}
-}
-
-func (s *State) decodeLingering(r *reader) {
-	for _, c := range s.allConsumers() {
-		c.Defers = r.bool()
+		x.bool(&c.Defers)
 		for i := range c.Copies {
-			c.Copies[i].Lingering = Lingering{Handover: r.string(), Lingers: r.string(), Dismissed: r.bool()}
+			cp := &c.Copies[i]
+			x.string(&cp.Handover)
+			x.string(&cp.Lingers)
+			x.bool(&cp.Dismissed)
 		}
 	}
 }

@@ -13,16 +13,10 @@ type ReportLoading struct {
 // Kind implements Command.
 func (*ReportLoading) Kind() Kind { return KindReportLoading }
 
-func (c *ReportLoading) encode(w *writer) {
-	c.ConsumerRef.encode(w)
-	w.uint(c.ID)
-	w.bool(c.IsLoading)
-}
-
-func (c *ReportLoading) decode(r *reader) {
-	c.ConsumerRef.decode(r)
-	c.ID = r.uint()
-	c.IsLoading = r.bool()
+func (c *ReportLoading) wire(x codec) {
+	c.ConsumerRef.wire(x)
+	x.uint(&c.ID)
+	x.bool(&c.IsLoading)
 }
 
 func (c *ReportLoading) apply(s *State) Result {

@@ -58,16 +58,10 @@ func (s *State) anyLostCopies() bool {
 	return slices.ContainsFunc(s.allConsumers(), func(c *Consumer) bool { return c.LostCopies != LostCopies{} })
 }
 
-func (s *State) encodeLostCopies(w *writer) {
+func (s *State) wireLostCopies(x codec) {
 	for _, c := range s.allConsumers() {
-		w.uint(c.LostCopies.Count)
-		w.bool(c.LostCopies.IsLast)
-		w.uint(c.LostCopies.Successor)
-	}
-}
-
-func (s *State) decodeLostCopies(r *reader) {
-	for _, c := range s.allConsumers() {
-		c.LostCopies = LostCopies{Count: r.uint(), IsLast: r.bool(), Successor: r.uint()}
+		x.uint(&c.LostCopies.Count)
+		x.bool(&c.LostCopies.IsLast)
+		x.uint(&c.LostCopies.Successor)
 	}
 }

@@ -14,21 +14,11 @@ const (
 	DefaultWait WaitLimit = -1 // the limit that the active copy's supervisor has set
 )
 
-// encodeLast writes the limit as the last field of a command. NoWait is left out, so that a command without a limit has
-// the bytes that nodes of older rules can read.
-func (l WaitLimit) encodeLast(w *writer) {
-	if l != NoWait {
-		w.int(int64(l))
-	}
-}
-
-func (l *WaitLimit) decodeLast(r *reader) {
-	if len(r.b) == 0 {
-		return
-	}
-	*l = WaitLimit(r.int())
-	if *l == NoWait || *l < DefaultWait {
-		r.fail("invalid time to wait for a quiet moment")
+// wireLast stores the limit as the last field of a command. NoWait is left out.
+func (l *WaitLimit) wireLast(x codec) {
+	if x.hasMore(*l != NoWait) {
+		x.int(l)
+		x.require(*l != NoWait && *l >= DefaultWait, "invalid time to wait for a quiet moment")
 	}
 }
 
@@ -82,22 +72,13 @@ type ReportUse struct {
 // Kind implements Command.
 func (*ReportUse) Kind() Kind { return KindReportUse }
 
-func (c *ReportUse) encode(w *writer) {
-	c.ConsumerRef.encode(w)
-	w.uint(c.ID)
-	w.uint(c.Version)
-	w.string(c.For)
-	w.int(c.Until)
-	c.Left.encodeLast(w)
-}
-
-func (c *ReportUse) decode(r *reader) {
-	c.ConsumerRef.decode(r)
-	c.ID = r.uint()
-	c.Version = r.uint()
-	c.For = r.string()
-	c.Until = r.int()
-	c.Left.decodeLast(r)
+func (c *ReportUse) wire(x codec) {
+	c.ConsumerRef.wire(x)
+	x.uint(&c.ID)
+	x.uint(&c.Version)
+	x.string(&c.For)
+	x.int(&c.Until)
+	c.Left.wireLast(x)
 }
 
 func (c *ReportUse) apply(s *State) Result {
@@ -125,22 +106,13 @@ func (s *State) anyQuietWait() bool {
 	})
 }
 
-func (s *State) encodeQuietWaits(w *writer) {
+func (s *State) wireQuietWaits(x codec) {
 	for _, c := range s.allConsumers() {
-		w.int(int64(c.deployWait))
-		w.uint(c.Quiet.Copy)
-		w.uint(c.Quiet.Version)
-		w.int(int64(c.Quiet.Limit))
-		w.string(c.Quiet.For)
-		w.int(c.Quiet.Until)
-	}
-}
-
-func (s *State) decodeQuietWaits(r *reader) {
-	for _, c := range s.allConsumers() {
-		c.deployWait = WaitLimit(r.int())
-		c.Quiet = QuietWait{
-			Copy: r.uint(), Version: r.uint(), Limit: WaitLimit(r.int()), For: r.string(), Until: r.int(),
-		}
+		x.int(&c.deployWait)
+		x.uint(&c.Quiet.Copy)
+		x.uint(&c.Quiet.Version)
+		x.int(&c.Quiet.Limit)
+		x.string(&c.Quiet.For)
+		x.int(&c.Quiet.Until)
 	}
 }

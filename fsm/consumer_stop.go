@@ -24,18 +24,11 @@ type StopOptions struct {
 	DropsEvents bool
 }
 
-func (o *StopOptions) encode(w *writer) {
-	w.string(o.By)
-	w.int(o.At)
-	w.string(o.Notice)
-	w.bool(o.DropsEvents)
-}
-
-func (o *StopOptions) decode(r *reader) {
-	o.By = r.string()
-	o.At = r.int()
-	o.Notice = r.string()
-	o.DropsEvents = r.bool()
+func (o *StopOptions) wire(x codec) {
+	x.string(&o.By)
+	x.int(&o.At)
+	x.string(&o.Notice)
+	x.bool(&o.DropsEvents)
 }
 
 // Stop is an operator's stop of a worker.
@@ -53,10 +46,6 @@ type Stop struct {
 	// From is the journal's last position before the last stop. The events after From and up to DroppedTo were given up
 	// because of DropsEvents.
 	From, DroppedTo uint64
-}
-
-func (s *Stop) numbers() []*uint64 {
-	return []*uint64{&s.Rev, &s.Notices, &s.Lost, &s.From, &s.DroppedTo}
 }
 
 // dropsEvents reports whether the events that wait for the consumer are to be given up anyway.
@@ -84,16 +73,10 @@ type StopWorker struct {
 // Kind implements Command.
 func (*StopWorker) Kind() Kind { return KindStopWorker }
 
-func (c *StopWorker) encode(w *writer) {
-	w.string(c.Bot)
-	w.uint(c.Rev)
-	c.StopOptions.encode(w)
-}
-
-func (c *StopWorker) decode(r *reader) {
-	c.Bot = r.string()
-	c.Rev = r.uint()
-	c.StopOptions.decode(r)
+func (c *StopWorker) wire(x codec) {
+	x.string(&c.Bot)
+	x.uint(&c.Rev)
+	c.StopOptions.wire(x)
 }
 
 func (c *StopWorker) apply(s *State) Result {
@@ -145,16 +128,10 @@ type ResumeWorker struct {
 // Kind implements Command.
 func (*ResumeWorker) Kind() Kind { return KindResumeWorker }
 
-func (c *ResumeWorker) encode(w *writer) {
-	w.string(c.Bot)
-	w.uint(c.Rev)
-	w.int(c.At)
-}
-
-func (c *ResumeWorker) decode(r *reader) {
-	c.Bot = r.string()
-	c.Rev = r.uint()
-	c.At = r.int()
+func (c *ResumeWorker) wire(x codec) {
+	x.string(&c.Bot)
+	x.uint(&c.Rev)
+	x.int(&c.At)
 }
 
 func (c *ResumeWorker) apply(s *State) Result {
@@ -211,24 +188,15 @@ func (s *State) anyStop() bool {
 	return slices.ContainsFunc(s.allConsumers(), func(c *Consumer) bool { return c.Stop.Rev > 0 })
 }
 
-func (s *State) encodeStops(w *writer) {
+func (s *State) wireStops(x codec) {
 	for _, c := range s.allConsumers() {
-		w.bool(c.Stop.InForce)
-		c.Stop.encode(w)
-		w.int(c.Stop.ResumedAt)
-		for _, n := range c.Stop.numbers() {
-			w.uint(*n)
-		}
-	}
-}
-
-func (s *State) decodeStops(r *reader) {
-	for _, c := range s.allConsumers() {
-		c.Stop.InForce = r.bool()
-		c.Stop.decode(r)
-		c.Stop.ResumedAt = r.int()
-		for _, n := range c.Stop.numbers() {
-			*n = r.uint()
-		}
+		x.bool(&c.Stop.InForce)
+		c.Stop.StopOptions.wire(x)
+		x.int(&c.Stop.ResumedAt)
+		x.uint(&c.Stop.Rev)
+		x.uint(&c.Stop.Notices)
+		x.uint(&c.Stop.Lost)
+		x.uint(&c.Stop.From)
+		x.uint(&c.Stop.DroppedTo)
 	}
 }

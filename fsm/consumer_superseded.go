@@ -15,16 +15,10 @@ type CountSuperseded struct {
 // Kind implements Command.
 func (*CountSuperseded) Kind() Kind { return KindCountSuperseded }
 
-func (c *CountSuperseded) encode(w *writer) {
-	c.ConsumerRef.encode(w)
-	w.uint(c.ID)
-	w.uint(c.Total)
-}
-
-func (c *CountSuperseded) decode(r *reader) {
-	c.ConsumerRef.decode(r)
-	c.ID = r.uint()
-	c.Total = r.uint()
+func (c *CountSuperseded) wire(x codec) {
+	c.ConsumerRef.wire(x)
+	x.uint(&c.ID)
+	x.uint(&c.Total)
 }
 
 func (c *CountSuperseded) apply(s *State) Result {
@@ -53,14 +47,8 @@ func (s *State) anySuperseded() bool {
 	return slices.ContainsFunc(s.supersededCounts(), func(count *uint64) bool { return *count > 0 })
 }
 
-func (s *State) encodeSuperseded(w *writer) {
+func (s *State) wireSuperseded(x codec) {
 	for _, count := range s.supersededCounts() {
-		w.uint(*count)
-	}
-}
-
-func (s *State) decodeSuperseded(r *reader) {
-	for _, count := range s.supersededCounts() {
-		*count = r.uint()
+		x.uint(count)
 	}
 }

@@ -9,124 +9,65 @@ import (
 	"github.com/botnode/botnode/cache"
 )
 
-// This file encodes consumers and their copies for commands, snapshots and the digest. Each decode method reads exactly
-// the fields that its encode method writes, in the same order: that order is the stored format.
+// This file encodes consumers and their copies for commands, snapshots and the digest.
 
-func (p *Progress) encode(w *writer) {
-	w.uint(p.Read)
-	w.uint(uint64(len(p.Open)))
+func (p *Progress) wire(x codec) {
+	x.uint(&p.Read)
 	var last uint64
-	for _, e := range p.Open {
-		w.uint(e.Pos - last)
-		w.uint(uint64(e.Deaths))
-		w.bool(e.Answered)
+	for e := range x.list(&p.Open, 3) {
+		x.uintAfter(&e.Pos, last)
+		x.uint(&e.Deaths)
+		x.bool(&e.Answered)
+		x.require(last < e.Pos && e.Pos <= p.Read, "a worker's unfinished events are out of order")
 		last = e.Pos
 	}
 }
 
-func (p *Progress) decode(r *reader) {
-	p.Read = r.uint()
-	var last uint64
-	for range r.count(3) {
-		e := OpenEvent{Pos: last + r.uint(), Deaths: r.uint32(), Answered: r.bool()}
-		if e.Pos <= last || e.Pos > p.Read {
-			r.fail("a worker's unfinished events are out of order")
-			return
-		}
-		p.Open = append(p.Open, e)
-		last = e.Pos
-	}
-}
-
-func (c *Counters) encode(w *writer) {
+func (c *Counters) wire(x codec) {
 	for _, n := range c.fields() {
-		w.uint(*n)
+		x.uint(n)
 	}
 }
 
-func (c *Counters) decode(r *reader) {
-	for _, n := range c.fields() {
-		*n = r.uint()
-	}
+func (c *Copy) wireOffer(x codec) {
+	x.uint(&c.ID)
+	x.ref(&c.Node)
+	x.uint(&c.Supervisor)
+	x.string(&c.Where)
+	x.bool(&c.WantsStandby)
+	x.bool(&c.Exclusive)
 }
 
-func (c *Copy) encodeOffer(w *writer) {
-	w.uint(c.ID)
-	w.ref(c.Node)
-	w.uint(c.Supervisor)
-	w.string(c.Where)
-	w.bool(c.WantsStandby)
-	w.bool(c.Exclusive)
+func (c *Copy) wire(x codec) {
+	c.wireOffer(x)
+	x.byte(&c.State)
+	x.bool(&c.Standby)
+	x.bool(&c.Leaving)
+	x.bool(&c.Crashed)
+	x.bool(&c.Pinned)
+	x.uint(&c.Version)
+	x.uint(&c.Intents)
+	x.uint(&c.From)
+	x.uint(&c.DrainLimit)
+	x.string(&c.Placement)
+	c.Counters.wire(x)
 }
 
-func (c *Copy) decodeOffer(r *reader) {
-	c.ID = r.uint()
-	c.Node = r.ref()
-	c.Supervisor = r.uint()
-	c.Where = r.string()
-	c.WantsStandby = r.bool()
-	c.Exclusive = r.bool()
-}
-
-func (c *Copy) encode(w *writer) {
-	c.encodeOffer(w)
-	w.byte(byte(c.State))
-	for _, flag := range []bool{c.Standby, c.Leaving, c.Crashed, c.Pinned} {
-		w.bool(flag)
-	}
-	for _, n := range []uint64{c.Version, c.Intents, c.From, c.DrainLimit} {
-		w.uint(n)
-	}
-	w.string(c.Placement)
-	c.Counters.encode(w)
-}
-
-func (c *Copy) decode(r *reader) {
-	c.decodeOffer(r)
-	c.State = CopyState(r.byte())
-	c.Standby = r.bool()
-	c.Leaving = r.bool()
-	c.Crashed = r.bool()
-	c.Pinned = r.bool()
-	c.Version = r.uint()
-	c.Intents = r.uint()
-	c.From = r.uint()
-	c.DrainLimit = r.uint()
-	c.Placement = r.string()
-	c.Counters.decode(r)
-}
-
-func (c *Consumer) numbers() []*uint64 {
-	return []*uint64{&c.Intents, &c.Version, &c.Started, &c.Failed, &c.Supervisor, &c.Crashes, &c.Lost}
-}
-
-func (c *Consumer) encode(w *writer) {
-	w.string(c.Name)
-	w.bool(c.Begun)
-	w.string(c.Why)
-	for _, n := range c.numbers() {
-		w.uint(*n)
-	}
-	c.Progress.encode(w)
-	c.Counters.encode(w)
-	w.uint(uint64(len(c.Copies)))
-	for i := range c.Copies {
-		c.Copies[i].encode(w)
-	}
-}
-
-func (c *Consumer) decode(r *reader) {
-	c.Name = r.string()
-	c.Begun = r.bool()
-	c.Why = r.string()
-	for _, n := range c.numbers() {
-		*n = r.uint()
-	}
-	c.Progress.decode(r)
-	c.Counters.decode(r)
-	c.Copies = make([]Copy, r.count(20))
-	for i := range c.Copies {
-		c.Copies[i].decode(r)
+func (c *Consumer) wire(x codec) {
+	x.string(&c.Name)
+	x.bool(&c.Begun)
+	x.string(&c.Why)
+	x.uint(&c.Intents)
+	x.uint(&c.Version)
+	x.uint(&c.Started)
+	x.uint(&c.Failed)
+	x.uint(&c.Supervisor)
+	x.uint(&c.Crashes)
+	x.uint(&c.Lost)
+	c.Progress.wire(x)
+	c.Counters.wire(x)
+	for cp := range x.list(&c.Copies, 20) {
+		cp.wire(x)
 	}
 }
 
@@ -135,47 +76,37 @@ func (s *State) botsWithConsumers() []*Bot {
 	return slices.DeleteFunc(sortedValues(s.bots), func(b *Bot) bool { return len(b.consumers.byName) == 0 })
 }
 
-func (s *State) encodeConsumers(w *writer) {
-	for _, b := range s.botsWithConsumers() {
-		w.string(b.Name)
-		w.uint(uint64(len(b.consumers.byName)))
-		for _, c := range sortedValues(b.consumers.byName) {
-			c.encode(w)
-		}
-		w.uint(uint64(len(b.consumers.checkpoints)))
-		for _, cp := range b.consumers.checkpoints {
-			w.uint(cp.pos)
-			w.int(cp.at)
-			w.int(cp.bytes)
-		}
+func (s *State) wireConsumers(x codec) {
+	const fault = "a worker's saved progress refers to an unknown or duplicate bot"
+	for b := range x.bots(s, x.uncounted(s.botsWithConsumers()), fault) {
+		x.require(len(b.consumers.byName) == 0, fault)
+		b.wireConsumers(x)
 	}
 }
 
-func (s *State) decodeConsumers(r *reader) {
-	for len(r.b) > 0 && r.err == nil {
-		b := s.bots[r.string()]
-		if b == nil || len(b.consumers.byName) > 0 {
-			r.fail("a worker's saved progress refers to an unknown or duplicate bot")
-			return
-		}
-		cs := &b.consumers
-		begun := false
-		for range r.count(16) {
-			c := new(Consumer)
-			c.decode(r)
-			cs.byName[c.Name] = c
-			begun = begun || c.Begun
-		}
+func (b *Bot) wireConsumers(x codec) {
+	cs := &b.consumers
+	begun := false
+	for c := range x.counted(sortedValues(cs.byName), 16) {
+		c = x.orNew(c)
+		c.wire(x)
+		x.put(cs.byName, c.Name, c)
+		begun = begun || c.Begun
+	}
+	if x.isReading() {
 		cs.indexWorker()
-		for range r.count(3) {
+	}
+	for cp := range x.list(&cs.checkpoints, 3) {
+		x.uint(&cp.pos)
+		x.int(&cp.at)
+		x.int(&cp.bytes)
+		if x.isReading() {
 			// The bot's cache, which is still empty, is a placeholder until loader.checkpoints reads the real one.
-			cp := checkpoint{pos: r.uint(), at: r.int(), bytes: r.int(), frozen: b.cache.FreezeWithoutMessages()}
-			cs.checkpoints = append(cs.checkpoints, cp)
-		}
-		if begun != (len(cs.checkpoints) > 0) {
-			r.fail("a worker's saved progress doesn't match the cache state saved with it")
+			cp.frozen = b.cache.FreezeWithoutMessages()
 		}
 	}
+	hasCheckpoints := len(cs.checkpoints) > 0
+	x.require(begun == hasCheckpoints, "a worker's saved progress doesn't match the cache state saved with it")
 }
 
 // frozenCaches returns the bot's present cache, followed by the caches of its checkpoints from the newest to the

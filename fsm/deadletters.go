@@ -19,16 +19,10 @@ type ResolveDeadLetter struct {
 // Kind implements Command.
 func (*ResolveDeadLetter) Kind() Kind { return KindResolveDeadLetter }
 
-func (c *ResolveDeadLetter) encode(w *writer) {
-	w.string(c.Bot)
-	w.uint(c.Pos)
-	w.bool(c.Retry)
-}
-
-func (c *ResolveDeadLetter) decode(r *reader) {
-	c.Bot = r.string()
-	c.Pos = r.uint()
-	c.Retry = r.bool()
+func (c *ResolveDeadLetter) wire(x codec) {
+	x.string(&c.Bot)
+	x.uint(&c.Pos)
+	x.bool(&c.Retry)
 }
 
 // isPending reports whether the entry at a position is still pending at the shard. If so, the handlers of a retried

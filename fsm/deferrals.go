@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"cmp"
 	"encoding/hex"
 	"maps"
 	"slices"
@@ -43,15 +42,16 @@ func stubName(message discord.Snowflake) string { return "stub " + message.Strin
 
 // Deferral returns a record by its name, or an empty record if there is none.
 func (b *Bot) Deferral(name string) deferral.Record {
+	var record deferral.Record
 	if a, ok := b.answers.byName.Get(name); ok {
-		return decodeDeferral(&reader{b: a.Body})
+		wireDeferral(reading(&reader{b: a.Body}), &record)
 	}
-	return deferral.Record{}
+	return record
 }
 
 func (b *Bot) putDeferral(name string, record deferral.Record, expires int64) {
 	var w writer
-	encodeDeferral(&w, &record)
+	wireDeferral(writing(&w), &record)
 	b.answers.put(storedAnswer{Answer: Answer{Name: name, Body: w.b}, expires: expires})
 }
 
@@ -65,46 +65,27 @@ func (b *Bot) IsStub(message discord.Snowflake) bool {
 // History returns how a command has answered interactions in the past. command is a deferral.Interaction's Command.
 func (b *Bot) History(command uint64) deferral.History { return b.histories[command] }
 
-func deferralFields(d *deferral.Record) ([]*uint64, []*bool) {
-	return []*uint64{&d.Rev, &d.Sum, &d.FillSum, (*uint64)(&d.Original), (*uint64)(&d.Stub)},
-		[]*bool{&d.Private, &d.Answered, &d.Unfilled, &d.UnfilledPrivate, &d.Placeholder, &d.Withdrawn, &d.Deleted}
-}
-
-func encodeDeferral(w *writer, d *deferral.Record) {
-	w.byte(d.Type)
-	w.byte(byte(d.Outcome))
-	w.int(d.ClaimedAt)
-	numbers, flags := deferralFields(d)
-	for _, n := range numbers {
-		w.uint(*n)
+func wireDeferral(x codec, d *deferral.Record) {
+	x.byte(&d.Type)
+	x.byte(&d.Outcome)
+	x.int(&d.ClaimedAt)
+	x.uint(&d.Rev)
+	x.uint(&d.Sum)
+	x.uint(&d.FillSum)
+	x.uint(&d.Original)
+	x.uint(&d.Stub)
+	x.bool(&d.Private)
+	x.bool(&d.Answered)
+	x.bool(&d.Unfilled)
+	x.bool(&d.UnfilledPrivate)
+	x.bool(&d.Placeholder)
+	x.bool(&d.Withdrawn)
+	x.bool(&d.Deleted)
+	if x.hasMore(d.Notice != deferral.NoNotice) {
+		x.byte(&d.Notice)
+		x.byte(&d.NoticeStage)
+		x.require(d.Notice != deferral.NoNotice, "an interaction's record has an empty notice")
 	}
-	for _, flag := range flags {
-		w.bool(*flag)
-	}
-	if d.Notice != deferral.NoNotice { // any other record has the bytes that nodes of older rules can read
-		w.byte(byte(d.Notice))
-		w.byte(byte(d.NoticeStage))
-	}
-}
-
-func decodeDeferral(r *reader) deferral.Record {
-	d := deferral.Record{Type: r.byte(), Outcome: deferral.Outcome(r.byte()), ClaimedAt: r.int()}
-	numbers, flags := deferralFields(&d)
-	for _, n := range numbers {
-		*n = r.uint()
-	}
-	for _, flag := range flags {
-		*flag = r.bool()
-	}
-	if len(r.b) == 0 {
-		return d
-	}
-	d.Notice = deferral.Notice(r.byte())
-	d.NoticeStage = deferral.NoticeStage(r.byte())
-	if d.Notice == deferral.NoNotice {
-		r.fail("an interaction's record has an empty notice")
-	}
-	return d
 }
 
 // PutDeferral replaces the record of an interaction, and raises the record's Rev.
@@ -120,18 +101,11 @@ type PutDeferral struct {
 // Kind implements Command.
 func (*PutDeferral) Kind() Kind { return KindPutDeferral }
 
-func (c *PutDeferral) encode(w *writer) {
-	w.string(c.Bot)
-	w.string(c.Name)
-	w.int(c.Now)
-	encodeDeferral(w, &c.Record)
-}
-
-func (c *PutDeferral) decode(r *reader) {
-	c.Bot = r.string()
-	c.Name = r.string()
-	c.Now = r.int()
-	c.Record = decodeDeferral(r)
+func (c *PutDeferral) wire(x codec) {
+	x.string(&c.Bot)
+	x.string(&c.Name)
+	x.int(&c.Now)
+	wireDeferral(x, &c.Record)
 }
 
 func (c *PutDeferral) apply(s *State) Result {
@@ -175,16 +149,10 @@ type AddHistory struct {
 // Kind implements Command.
 func (*AddHistory) Kind() Kind { return KindAddHistory }
 
-func (c *AddHistory) encode(w *writer) {
-	w.string(c.Bot)
-	w.uint(c.Command)
-	w.byte(byte(c.History))
-}
-
-func (c *AddHistory) decode(r *reader) {
-	c.Bot = r.string()
-	c.Command = r.uint()
-	c.History = deferral.History(r.byte())
+func (c *AddHistory) wire(x codec) {
+	x.string(&c.Bot)
+	x.uint(&c.Command)
+	x.byte(&c.History)
 }
 
 func (c *AddHistory) apply(s *State) Result {
@@ -206,29 +174,13 @@ func (s *State) botsWithDeferrals() []*Bot {
 	})
 }
 
-func (s *State) encodeDeferrals(w *writer) {
-	for _, b := range s.botsWithDeferrals() {
-		w.string(b.Name)
-		w.uint(b.Deferred)
-		w.uint(uint64(len(b.histories)))
-		for _, command := range sortedKeys(b.histories, cmp.Compare) {
-			w.uint(command)
-			w.byte(byte(b.histories[command]))
-		}
-	}
-}
-
-func (s *State) decodeDeferrals(r *reader) {
-	for len(r.b) > 0 && r.err == nil {
-		b := s.bots[r.string()]
-		if b == nil {
-			r.fail("the saved history of commands refers to an unknown bot")
-			return
-		}
-		b.Deferred = r.uint()
-		for range r.count(2) {
-			command := r.uint()
-			b.histories[command] = deferral.History(r.byte())
+func (s *State) wireDeferrals(x codec) {
+	const fault = "the saved history of commands refers to an unknown bot"
+	for b := range x.bots(s, x.uncounted(s.botsWithDeferrals()), fault) {
+		x.uint(&b.Deferred)
+		for command, history := range x.entries(&b.histories, 2) {
+			x.uint(command)
+			x.byte(history)
 		}
 	}
 }

@@ -84,7 +84,7 @@ func kvDigest(key string, item KVItem) Digest {
 // is hashed here.
 func (s *State) Digest() Digest {
 	var w writer
-	s.encodeMetadata(&w)
+	s.wireMetadata(writing(&w))
 	sum := w.hash()
 	for _, b := range s.bots {
 		sum.add(b.journal.digest)
@@ -102,7 +102,7 @@ func (s *State) Digest() Digest {
 // Recompute returns the same digest as Digest, but computes it from scratch. Machine.Strict compares the two.
 func (s *State) Recompute() Digest {
 	var w writer
-	s.encodeMetadata(&w)
+	s.wireMetadata(writing(&w))
 	sum := w.hash()
 	var scratch writer
 	for _, b := range s.bots {

@@ -68,18 +68,7 @@ func (d Distinct) without(id discord.Snowflake) Distinct {
 	return d
 }
 
-func (d Distinct) encode(w *writer) {
-	w.byte(d.level)
-	w.uint(uint64(len(d.hashes)))
-	for _, h := range d.hashes {
-		w.uint(uint64(h))
-	}
-}
-
-func decodeDistinct(r *reader) Distinct {
-	d := Distinct{level: r.byte()}
-	for range r.count(1) {
-		d.hashes = append(d.hashes, r.uint32())
-	}
-	return d
+func (d *Distinct) wire(x codec) {
+	x.byte(&d.level)
+	x.uints(&d.hashes)
 }

@@ -38,7 +38,7 @@
 // The machine itself:
 //
 //   - The state: state.go, view.go, tree.go
-//   - Commands: command.go, kind.go, rules.go, result.go, batch.go, wire.go, quote.go
+//   - Commands: command.go, kind.go, rules.go, result.go, batch.go, codec.go, wire.go, quote.go
 //   - Applying the log: machine.go, changes.go, effort.go
 //   - Snapshots and the digest: snapshot*.go, metadata.go, extensions.go, digest.go, statehash.go
 //   - Backups and restores: backups.go, renewal.go, strip.go

@@ -69,69 +69,41 @@ type Done struct {
 // Kind implements Command.
 func (*Done) Kind() Kind { return KindDone }
 
-func (c *Done) encode(w *writer) {
-	w.string(c.Bot)
-	w.shard(c.Shard)
-	w.uint(c.Pos)
-	w.string(c.Handler)
-	w.ref(c.Runner)
-	w.uint(uint64(len(c.Reads)))
-	for _, rd := range c.Reads {
-		w.string(rd.Key)
-		w.uint(rd.Version)
+func (c *Done) wire(x codec) {
+	x.string(&c.Bot)
+	x.shard(&c.Shard)
+	x.uint(&c.Pos)
+	x.string(&c.Handler)
+	x.ref(&c.Runner)
+	for read := range x.list(&c.Reads, 2) {
+		x.string(&read.Key)
+		x.uint(&read.Version)
 	}
-	encodeChanges(w, c.Writes)
-	w.uint(uint64(len(c.Ranges)))
-	for _, rg := range c.Ranges {
-		w.string(rg.Prefix)
-		w.string(rg.To)
-		w.uint(rg.Sum)
+	wireChanges(x, &c.Writes)
+	for rg := range x.list(&c.Ranges, 3) {
+		x.string(&rg.Prefix)
+		x.string(&rg.To)
+		x.uint(&rg.Sum)
 	}
-	if !c.hasOptionalEnd() {
+	if !x.hasMore(c.hasOptionalEnd()) {
 		return
 	}
-	w.strings(c.Also)
-	for _, rg := range c.Ranges {
-		w.string(rg.From)
+	x.strings(&c.Also)
+	for i := range c.Ranges {
+		x.string(&c.Ranges[i].From)
 	}
-	if !c.Link.IsZero() {
-		c.Link.encode(w)
+	if x.hasMore(!c.Link.IsZero()) {
+		c.Link.wire(x)
 	}
+	usesStore := len(c.Reads)+len(c.Ranges)+len(c.Writes) > 0 || !c.Link.IsZero()
+	alsoWithStore := len(c.Also) > 0 && usesStore
+	x.require(c.hasOptionalEnd() && !alsoWithStore,
+		"a record that marks several handlers as finished must name at least one handler, "+
+			"and must have no key-value reads or writes")
 }
 
 // hasOptionalEnd reports whether the command has one of the fields that later rules have added to its encoding.
 func (c *Done) hasOptionalEnd() bool { return len(c.Also) > 0 || anyFrom(c.Ranges) || !c.Link.IsZero() }
-
-func (c *Done) decode(r *reader) {
-	c.Bot = r.string()
-	c.Shard = r.shard()
-	c.Pos = r.uint()
-	c.Handler = r.string()
-	c.Runner = r.ref()
-	for range r.count(2) {
-		c.Reads = append(c.Reads, KVRead{Key: r.string(), Version: r.uint()})
-	}
-	c.Writes = decodeChanges(r)
-	for range r.count(3) {
-		c.Ranges = append(c.Ranges, KVRange{Prefix: r.string(), To: r.string(), Sum: r.uint()})
-	}
-	if len(r.b) == 0 {
-		return
-	}
-	c.Also = r.strings()
-	for i := range c.Ranges {
-		c.Ranges[i].From = r.string()
-	}
-	if len(r.b) > 0 {
-		c.Link.decode(r)
-	}
-	usesStore := len(c.Reads)+len(c.Ranges)+len(c.Writes) > 0 || !c.Link.IsZero()
-	alsoWithStore := len(c.Also) > 0 && usesStore
-	if !c.hasOptionalEnd() || alsoWithStore {
-		r.fail("a record that marks several handlers as finished must name at least one handler, " +
-			"and must have no key-value reads or writes")
-	}
-}
 
 func (c *Done) apply(s *State) Result {
 	if !c.Link.IsZero() && !s.hasRules(RulesChains) {

@@ -109,22 +109,15 @@ type ChangeEnv struct {
 // Kind implements Command.
 func (*ChangeEnv) Kind() Kind { return KindChangeEnv }
 
-func (c *ChangeEnv) encode(w *writer) {
-	w.string(c.Bot)
-	w.uint(c.Rev)
-	encodeEnvVariables(w, c.Set)
-	w.strings(c.Unset)
-	w.bool(c.Restart)
-	w.int(int64(c.Wait))
-}
-
-func (c *ChangeEnv) decode(r *reader) {
-	c.Bot = r.string()
-	c.Rev = r.uint()
-	c.Set = decodeEnvVariables(r)
-	c.Unset = r.strings()
-	c.Restart = r.bool()
-	c.Wait = WaitLimit(r.int())
+func (c *ChangeEnv) wire(x codec) {
+	x.string(&c.Bot)
+	x.uint(&c.Rev)
+	for v := range x.list(&c.Set, 4) {
+		v.wire(x)
+	}
+	x.strings(&c.Unset)
+	x.bool(&c.Restart)
+	x.int(&c.Wait)
 }
 
 func (c *ChangeEnv) apply(s *State) Result {
@@ -176,39 +169,23 @@ func (c *ChangeEnv) appliedTo(old map[string]EnvVariable) (map[string]EnvVariabl
 	return next, nil
 }
 
-func encodeEnvVariables(w *writer, variables []EnvVariable) {
-	w.uint(uint64(len(variables)))
-	for _, v := range variables {
-		w.string(v.Name)
-		w.string(v.Value)
-		w.string(v.By)
-		w.int(v.At)
-	}
-}
-
-func decodeEnvVariables(r *reader) (variables []EnvVariable) {
-	for range r.count(4) {
-		variables = append(variables, EnvVariable{Name: r.string(), Value: r.string(), By: r.string(), At: r.int()})
-	}
-	return variables
+func (v *EnvVariable) wire(x codec) {
+	x.string(&v.Name)
+	x.string(&v.Value)
+	x.string(&v.By)
+	x.int(&v.At)
 }
 
 func (s *State) anyEnv() bool {
 	return slices.ContainsFunc(sortedValues(s.bots), func(b *Bot) bool { return b.Env.Rev > 0 })
 }
 
-func (s *State) encodeEnv(w *writer) {
+func (s *State) wireEnv(x codec) {
 	for _, b := range sortedValues(s.bots) {
-		w.uint(b.Env.Rev)
-		encodeEnvVariables(w, b.Env.List())
-	}
-}
-
-func (s *State) decodeEnv(r *reader) {
-	for _, b := range sortedValues(s.bots) {
-		b.Env = Env{Rev: r.uint(), byName: make(map[string]EnvVariable)}
-		for _, v := range decodeEnvVariables(r) {
-			b.Env.byName[v.Name] = v
+		x.uint(&b.Env.Rev)
+		for name, v := range x.entries(&b.Env.byName, 4) {
+			v.wire(x)
+			*name = v.Name
 		}
 	}
 }

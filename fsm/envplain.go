@@ -17,16 +17,10 @@ type SetPlainNames struct {
 // Kind implements Command.
 func (*SetPlainNames) Kind() Kind { return KindSetPlainNames }
 
-func (c *SetPlainNames) encode(w *writer) {
-	w.string(c.Bot)
-	w.uint(c.Rev)
-	w.strings(c.Names)
-}
-
-func (c *SetPlainNames) decode(r *reader) {
-	c.Bot = r.string()
-	c.Rev = r.uint()
-	c.Names = r.strings()
+func (c *SetPlainNames) wire(x codec) {
+	x.string(&c.Bot)
+	x.uint(&c.Rev)
+	x.strings(&c.Names)
 }
 
 func (c *SetPlainNames) apply(s *State) Result {
@@ -59,14 +53,8 @@ func (s *State) anyPlainNames() bool {
 	return slices.ContainsFunc(sortedValues(s.bots), func(b *Bot) bool { return len(b.Env.Plain) > 0 })
 }
 
-func (s *State) encodePlainNames(w *writer) {
+func (s *State) wirePlainNames(x codec) {
 	for _, b := range sortedValues(s.bots) {
-		w.strings(b.Env.Plain)
-	}
-}
-
-func (s *State) decodePlainNames(r *reader) {
-	for _, b := range sortedValues(s.bots) {
-		b.Env.Plain = r.strings()
+		x.strings(&b.Env.Plain)
 	}
 }

@@ -53,19 +53,11 @@ type Erase struct {
 // Kind implements Command.
 func (*Erase) Kind() Kind { return KindErase }
 
-func (c *Erase) encode(w *writer) {
-	w.uint(c.N)
-	c.Subject.encode(w)
-	if c.At != 0 {
-		w.int(c.At)
-	}
-}
-
-func (c *Erase) decode(r *reader) {
-	c.N = r.uint()
-	c.Subject = decodeSubject(r)
-	if len(r.b) > 0 {
-		c.At = r.int()
+func (c *Erase) wire(x codec) {
+	x.uint(&c.N)
+	c.Subject.wire(x)
+	if x.hasMore(c.At != 0) {
+		x.int(&c.At)
 	}
 }
 
@@ -103,14 +95,9 @@ type Erased struct {
 // Kind implements Command.
 func (*Erased) Kind() Kind { return KindErased }
 
-func (c *Erased) encode(w *writer) {
-	w.string(c.Node)
-	w.uint(c.N)
-}
-
-func (c *Erased) decode(r *reader) {
-	c.Node = r.string()
-	c.N = r.uint()
+func (c *Erased) wire(x codec) {
+	x.string(&c.Node)
+	x.uint(&c.N)
 }
 
 func (c *Erased) apply(s *State) Result {
@@ -147,14 +134,9 @@ type ExpireEvents struct {
 // Kind implements Command.
 func (*ExpireEvents) Kind() Kind { return KindExpireEvents }
 
-func (c *ExpireEvents) encode(w *writer) {
-	w.string(c.Bot)
-	w.int(c.Before)
-}
-
-func (c *ExpireEvents) decode(r *reader) {
-	c.Bot = r.string()
-	c.Before = r.int()
+func (c *ExpireEvents) wire(x codec) {
+	x.string(&c.Bot)
+	x.int(&c.Before)
 }
 
 func (c *ExpireEvents) apply(s *State) Result {

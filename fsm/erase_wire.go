@@ -1,16 +1,12 @@
 package fsm
 
-import "github.com/botnode/botnode/cache"
-
 // This file encodes erasures, which are orders to forget a user or a guild, and the progress of the scans that carry
 // them out. The order of the fields is the stored format.
 
-func (s Subject) encode(w *writer) {
-	w.uint(uint64(s.User))
-	w.uint(uint64(s.Guild))
+func (s *Subject) wire(x codec) {
+	x.uint(&s.User)
+	x.uint(&s.Guild)
 }
-
-func decodeSubject(r *reader) Subject { return Subject{User: snowflake(r), Guild: snowflake(r)} }
 
 func (s *State) anyErasure() bool {
 	for _, b := range s.bots {
@@ -21,66 +17,35 @@ func (s *State) anyErasure() bool {
 	return s.erasures.last > 0
 }
 
-func (s *State) encodeErasures(w *writer) {
-	x := &s.erasures
-	w.uint(x.last)
-	w.uint(uint64(len(x.list)))
-	for _, e := range x.list {
-		w.uint(e.N)
-		e.encode(w)
-		w.uint(e.Events)
-		w.uint(e.DeadLetters)
-		w.uint(e.Messages)
+func (s *State) wireErasures(x codec) {
+	x.uint(&s.erasures.last)
+	for e := range x.list(&s.erasures.list, 6) {
+		x.uint(&e.N)
+		e.Subject.wire(x)
+		x.uint(&e.Events)
+		x.uint(&e.DeadLetters)
+		x.uint(&e.Messages)
 	}
-	w.uint(uint64(len(x.through)))
-	for _, node := range sortedNames(x.through) {
-		w.string(node)
-		w.uint(x.through[node])
+	for node, through := range x.entries(&s.erasures.through, 2) {
+		x.string(node)
+		x.uint(through)
 	}
 	for _, b := range sortedValues(s.bots) {
-		w.uint(b.ScansEnded)
-		w.uint(uint64(len(b.scans)))
-		for i := range b.scans {
-			b.scans[i].encode(w)
+		x.uint(&b.ScansEnded)
+		for sc := range x.list(&b.scans, 10) {
+			sc.wire(x)
 		}
 	}
 }
 
-func (s *State) decodeErasures(r *reader) {
-	x := &s.erasures
-	x.last = r.uint()
-	for range r.count(6) {
-		x.list = append(x.list, Erasure{
-			N: r.uint(), Subject: decodeSubject(r), Events: r.uint(), DeadLetters: r.uint(), Messages: r.uint(),
-		})
-	}
-	for range r.count(2) {
-		node := r.string()
-		x.through[node] = r.uint()
-	}
-	for _, b := range sortedValues(s.bots) {
-		b.ScansEnded = r.uint()
-		for range r.count(10) {
-			b.scans = append(b.scans, decodeScan(r))
-		}
-	}
-}
-
-func (sc *scan) encode(w *writer) {
-	w.uint(sc.n)
-	sc.Subject.encode(w)
-	w.int(sc.before)
-	w.byte(sc.stage)
-	w.uint(uint64(sc.message.Group))
-	w.uint(uint64(sc.message.ID))
-	w.uint(sc.pos)
-	w.uint(sc.end)
-	w.string(sc.key)
-}
-
-func decodeScan(r *reader) scan {
-	return scan{
-		n: r.uint(), Subject: decodeSubject(r), before: r.int(), stage: r.byte(),
-		message: cache.Ref{Group: snowflake(r), ID: snowflake(r)}, pos: r.uint(), end: r.uint(), key: r.string(),
-	}
+func (sc *scan) wire(x codec) {
+	x.uint(&sc.n)
+	sc.Subject.wire(x)
+	x.int(&sc.before)
+	x.byte(&sc.stage)
+	x.uint(&sc.message.Group)
+	x.uint(&sc.message.ID)
+	x.uint(&sc.pos)
+	x.uint(&sc.end)
+	x.string(&sc.key)
 }

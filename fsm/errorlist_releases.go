@@ -56,32 +56,18 @@ func (l ErrorList) hasReleaseUsers() bool {
 	return slices.ContainsFunc(l, func(g *ErrorGroup) bool { return len(g.ByRelease) > 0 })
 }
 
-// encodeReleaseUsers writes the counts of all groups, after everything else of a command or of a snapshot's item. It
-// writes nothing if there are none, so that nodes of older rules can read the rest.
-func (l ErrorList) encodeReleaseUsers(w *writer) {
-	if !l.hasReleaseUsers() {
+// wireReleaseUsers stores the counts of all groups, after everything else of a command or of a snapshot's item. They
+// are left out if there are none.
+func (l ErrorList) wireReleaseUsers(x codec) {
+	if !x.hasMore(l.hasReleaseUsers()) {
 		return
 	}
 	for _, g := range l {
-		w.uint(uint64(len(g.ByRelease)))
-		for _, in := range g.ByRelease {
-			w.uint(in.Release)
-			in.Users.encode(w)
-			w.int(in.Last)
+		for in := range x.list(&g.ByRelease, 4) {
+			x.uint(&in.Release)
+			in.Users.wire(x)
+			x.int(&in.Last)
 		}
 	}
-}
-
-func (l ErrorList) decodeReleaseUsers(r *reader) {
-	if len(r.b) == 0 {
-		return
-	}
-	for _, g := range l {
-		for range r.count(4) {
-			g.ByRelease = append(g.ByRelease, ReleaseUsers{Release: r.uint(), Users: decodeDistinct(r), Last: r.int()})
-		}
-	}
-	if !l.hasReleaseUsers() {
-		r.fail("a list of errors has empty counts by release")
-	}
+	x.require(l.hasReleaseUsers(), "a list of errors has empty counts by release")
 }

@@ -39,31 +39,16 @@ type ReportErrors struct {
 // Kind implements Command.
 func (*ReportErrors) Kind() Kind { return KindReportErrors }
 
-func (c *ReportErrors) encode(w *writer) {
-	w.string(c.Bot)
-	w.uint(c.ID)
-	w.uint(c.Erased)
-	c.Groups.encode(w)
-	w.strings(c.Alerted)
-	if c.Loss != 0 || c.Groups.hasReleaseUsers() { // any other report has the bytes that nodes of older rules can read
-		w.uint(c.Loss)
-	}
-	c.Groups.encodeReleaseUsers(w)
-}
-
-func (c *ReportErrors) decode(r *reader) {
-	c.Bot = r.string()
-	c.ID = r.uint()
-	c.Erased = r.uint()
-	c.Groups = decodeErrorList(r)
-	c.Alerted = r.strings()
-	if len(r.b) == 0 {
-		return
-	}
-	c.Loss = r.uint()
-	c.Groups.decodeReleaseUsers(r)
-	if c.Loss == 0 && !c.Groups.hasReleaseUsers() {
-		r.fail("a report of errors names an empty loss")
+func (c *ReportErrors) wire(x codec) {
+	x.string(&c.Bot)
+	x.uint(&c.ID)
+	x.uint(&c.Erased)
+	c.Groups.wire(x)
+	x.strings(&c.Alerted)
+	if x.hasMore(c.Loss != 0 || c.Groups.hasReleaseUsers()) {
+		x.uint(&c.Loss)
+		c.Groups.wireReleaseUsers(x)
+		x.require(c.Loss != 0 || c.Groups.hasReleaseUsers(), "a report of errors names an empty loss")
 	}
 }
 

@@ -1,10 +1,6 @@
 package fsm
 
-import (
-	"bytes"
-
-	"github.com/botnode/botnode/discord"
-)
+import "bytes"
 
 // This file encodes a bot's list of errors for commands, snapshots and the digest. The order of the fields is the
 // stored format.
@@ -14,68 +10,42 @@ func (g *ErrorGroup) texts() []*string {
 	return []*string{&g.ID, &g.Site, &g.Kind, &g.Title, &g.Handler, &g.Place, &g.Stack, &g.Text, &g.Version, &g.Commit}
 }
 
-func (g *ErrorGroup) encode(w *writer) {
+func (g *ErrorGroup) wire(x codec) {
 	for _, text := range g.texts() {
-		w.string(*text)
+		x.string(text)
 	}
-	w.uint(g.Count)
-	w.int(g.First)
-	w.int(g.Last)
-	w.uint(g.Release)
-	w.strings(g.Nodes)
-	w.bool(g.Alerted)
-	g.Guilds.encode(w)
-	g.Users.encode(w)
-	w.uint(uint64(len(g.Events)))
-	for _, e := range g.Events {
-		w.int(e.At)
-		w.uint(uint64(e.Guild))
-		w.uint(uint64(e.User))
-		w.bytes(e.Record)
-	}
-}
-
-func decodeErrorGroup(r *reader) *ErrorGroup {
-	g := new(ErrorGroup)
-	for _, text := range g.texts() {
-		*text = r.string()
-	}
-	g.Count = r.uint()
-	g.First = r.int()
-	g.Last = r.int()
-	g.Release = r.uint()
-	g.Nodes = r.strings()
-	g.Alerted = r.bool()
-	g.Guilds = decodeDistinct(r)
-	g.Users = decodeDistinct(r)
-	for range r.count(4) {
-		g.Events = append(g.Events, FailedEvent{
-			At: r.int(), Guild: discord.Snowflake(r.uint()), User: discord.Snowflake(r.uint()),
-			Record: bytes.Clone(r.bytes()),
-		})
-	}
-	return g
-}
-
-func (l ErrorList) encode(w *writer) {
-	w.uint(uint64(len(l)))
-	for _, g := range l {
-		g.encode(w)
+	x.uint(&g.Count)
+	x.int(&g.First)
+	x.int(&g.Last)
+	x.uint(&g.Release)
+	x.strings(&g.Nodes)
+	x.bool(&g.Alerted)
+	g.Guilds.wire(x)
+	g.Users.wire(x)
+	for e := range x.list(&g.Events, 4) {
+		x.int(&e.At)
+		x.uint(&e.Guild)
+		x.uint(&e.User)
+		x.bytes(&e.Record)
+		if x.isReading() {
+			e.Record = bytes.Clone(e.Record)
+		}
 	}
 }
 
-func decodeErrorList(r *reader) (l ErrorList) {
-	for range r.count(21) {
-		l = append(l, decodeErrorGroup(r))
+func (l *ErrorList) wire(x codec) {
+	for g := range x.list(l, 21) {
+		if x.isReading() {
+			*g = new(ErrorGroup)
+		}
+		(*g).wire(x)
 	}
-	return l
 }
 
-func (e *botErrors) encodeReports(w *writer) {
-	w.uint(uint64(len(e.reports)))
-	for _, id := range e.reports {
-		w.uint(id)
-	}
+func (e *botErrors) wire(x codec) {
+	x.uints(&e.reports)
+	e.list.wire(x)
+	e.list.wireReleaseUsers(x)
 }
 
 // digest returns the digest of the list. It is zero before the first report, so that it agrees with versions of botnode
@@ -85,12 +55,13 @@ func (e *botErrors) digest() (sum Digest) {
 		return sum
 	}
 	var w writer
-	e.encodeReports(&w)
+	x := writing(&w)
+	x.uints(&e.reports)
 	sum = w.hash()
 	for _, g := range e.list {
 		w.b = w.b[:0]
-		g.encode(&w)
-		ErrorList{g}.encodeReleaseUsers(&w)
+		g.wire(x)
+		ErrorList{g}.wireReleaseUsers(x)
 		sum.add(w.hash())
 	}
 	return sum
@@ -102,11 +73,9 @@ func (e *botErrors) write(to *sectionWriter, bot string) {
 		return
 	}
 	to.section(sectionErrors)
-	to.item(func(w *writer) {
-		w.string(bot)
-		e.encodeReports(w)
-		e.list.encode(w)
-		e.list.encodeReleaseUsers(w)
+	to.item(func(x codec) {
+		x.string(&bot)
+		e.wire(x)
 	})
 	to.end()
 }
@@ -118,11 +87,7 @@ func (s *State) loadErrors(r *reader) error {
 		r.fail("the saved list of errors refers to an unknown bot")
 		return r.err
 	}
-	for range r.count(1) {
-		b.errors.reports = append(b.errors.reports, r.uint())
-	}
-	list := decodeErrorList(r)
-	list.decodeReleaseUsers(r)
-	b.errors.set(list)
+	b.errors.wire(reading(r))
+	b.errors.set(b.errors.list)
 	return nil
 }

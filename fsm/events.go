@@ -2,6 +2,7 @@ package fsm
 
 import (
 	"bytes"
+	"slices"
 	"strconv"
 
 	"github.com/botnode/botnode/cache"
@@ -51,85 +52,41 @@ type Events struct {
 // Kind implements Command.
 func (*Events) Kind() Kind { return KindEvents }
 
-func (c *Events) encode(w *writer) {
-	w.string(c.Bot)
-	w.shard(c.Shard)
-	w.uint(c.Epoch)
-	w.string(c.SID)
-	w.int(c.Prev)
-	w.int(c.At)
-	w.bool(c.Jump)
-	types, index := eventTypes(c.Evs)
-	w.strings(types)
-	w.uint(uint64(len(c.Evs)))
+func (c *Events) wire(x codec) {
+	x.string(&c.Bot)
+	x.shard(&c.Shard)
+	x.uint(&c.Epoch)
+	x.string(&c.SID)
+	x.int(&c.Prev)
+	x.int(&c.At)
+	x.bool(&c.Jump)
+	types := eventTypes(c.Evs)
+	x.strings(&types)
 	prev := c.Prev
-	for i := range c.Evs {
-		e := &c.Evs[i]
-		w.uint(uint64(index[e.Type]))
-		w.int(e.S - prev)
+	for e := range x.list(&c.Evs, 7) {
+		x.oneOf(&e.Type, types, slices.Index, "an event has an invalid event type number")
+		x.intAfter(&e.S, prev)
+		x.uint(&e.Guild)
+		x.uint(&e.Lane)
+		x.bool(&e.Deep)
+		x.bytesOrNil(&e.Slices)
+		x.bytes(&e.Raw)
 		prev = e.S
-		w.uint(uint64(e.Guild))
-		w.uint(uint64(e.Lane))
-		w.bool(e.Deep)
-		w.bytes(e.Slices)
-		w.bytes(e.Raw)
 	}
-	if c.Session > 0 {
-		w.uint(c.Session)
-		encodeSkips(w, c.Evs)
+	if x.hasMore(c.Session > 0) {
+		x.uint(&c.Session)
+		wireSkips(x, c.Evs)
 	}
 }
 
-// eventTypes lists the types of a batch once each, in order of appearance.
-func eventTypes(evs []Event) ([]string, map[string]int) {
-	var types []string
-	index := make(map[string]int, 4)
+// eventTypes returns each type of the events once, in the order of their first use.
+func eventTypes(evs []Event) (types []string) {
 	for i := range evs {
-		if _, ok := index[evs[i].Type]; !ok {
-			index[evs[i].Type] = len(types)
+		if !slices.Contains(types, evs[i].Type) {
 			types = append(types, evs[i].Type)
 		}
 	}
-	return types, index
-}
-
-func (c *Events) decode(r *reader) {
-	c.Bot = r.string()
-	c.Shard = r.shard()
-	c.Epoch = r.uint()
-	c.SID = r.string()
-	c.Prev = r.int()
-	c.At = r.int()
-	c.Jump = r.bool()
-	types := r.strings()
-	n := r.count(7)
-	c.Evs = make([]Event, n)
-	prev := c.Prev
-	for i := range c.Evs {
-		e := &c.Evs[i]
-		t := r.uint()
-		if t >= uint64(len(types)) {
-			r.fail("an event has an invalid event type number")
-			return
-		}
-		e.Type = types[t]
-		prev += r.int()
-		e.S = prev
-		e.Guild = discord.Snowflake(r.uint())
-		e.Lane = discord.Snowflake(r.uint())
-		e.Deep = r.bool()
-		e.Slices = r.bytes()
-		if len(e.Slices) == 0 {
-			e.Slices = nil
-		}
-		e.Raw = r.bytes()
-	}
-	if len(r.b) > 0 {
-		c.Session = r.uint()
-	}
-	if len(r.b) > 0 {
-		decodeSkips(r, c.Evs)
-	}
+	return types
 }
 
 func (c *Events) apply(s *State) Result {

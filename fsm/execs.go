@@ -245,16 +245,10 @@ type ExecRef struct {
 	Node NodeRef
 }
 
-func (c *ExecRef) encode(w *writer) {
-	w.string(c.Bot)
-	w.uint(c.ID)
-	w.ref(c.Node)
-}
-
-func (c *ExecRef) decode(r *reader) {
-	c.Bot = r.string()
-	c.ID = r.uint()
-	c.Node = r.ref()
+func (c *ExecRef) wire(x codec) {
+	x.string(&c.Bot)
+	x.uint(&c.ID)
+	x.ref(&c.Node)
 }
 
 var noExec = Result{Code: Old, Msg: "the cluster has given the command up"}
@@ -272,14 +266,9 @@ type StartExec struct {
 // Kind implements Command.
 func (*StartExec) Kind() Kind { return KindStartExec }
 
-func (c *StartExec) encode(w *writer) {
-	c.ExecRef.encode(w)
-	w.bool(c.Alone)
-}
-
-func (c *StartExec) decode(r *reader) {
-	c.ExecRef.decode(r)
-	c.Alone = r.bool()
+func (c *StartExec) wire(x codec) {
+	c.ExecRef.wire(x)
+	x.bool(&c.Alone)
 }
 
 func (c *StartExec) apply(s *State) Result {
@@ -321,14 +310,9 @@ type EndExec struct {
 // Kind implements Command.
 func (*EndExec) Kind() Kind { return KindEndExec }
 
-func (c *EndExec) encode(w *writer) {
-	c.ExecRef.encode(w)
-	w.string(c.Failure)
-}
-
-func (c *EndExec) decode(r *reader) {
-	c.ExecRef.decode(r)
-	c.Failure = r.string()
+func (c *EndExec) wire(x codec) {
+	c.ExecRef.wire(x)
+	x.string(&c.Failure)
 }
 
 func (c *EndExec) apply(s *State) Result {

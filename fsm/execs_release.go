@@ -37,14 +37,9 @@ type ExecInRelease struct {
 // Kind implements Command.
 func (*ExecInRelease) Kind() Kind { return KindExecInRelease }
 
-func (c *ExecInRelease) encode(w *writer) {
-	c.ExecRef.encode(w)
-	w.uint(c.Release)
-}
-
-func (c *ExecInRelease) decode(r *reader) {
-	c.ExecRef.decode(r)
-	c.Release = r.uint()
+func (c *ExecInRelease) wire(x codec) {
+	c.ExecRef.wire(x)
+	x.uint(&c.Release)
 }
 
 func (c *ExecInRelease) apply(s *State) Result {

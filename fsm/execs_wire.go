@@ -11,34 +11,21 @@ func (s *State) anyExecs() bool {
 	})
 }
 
-func (s *State) encodeExecs(w *writer) {
+func (s *State) wireExecs(x codec) {
 	for _, b := range sortedValues(s.bots) {
-		w.uint(uint64(len(b.execs)))
-		for _, e := range b.execs {
-			w.uint(e.ID)
-			w.ref(e.Node)
-			w.uint(e.Release)
-			w.byte(byte(e.Mode))
-		}
-		for _, r := range b.Releases.all {
-			w.string(r.Migration.Command)
-			w.string(r.Migration.Node)
-		}
-		w.bool(b.migrationHasBegun)
-		w.string(b.filesBeforeMigration.Sum().String()) // this brings the contents into the digest
-	}
-}
-
-func (s *State) decodeExecs(r *reader) {
-	for _, b := range sortedValues(s.bots) {
-		for range r.count(5) {
-			b.execs = append(b.execs, Exec{ID: r.uint(), Node: r.ref(), Release: r.uint(), Mode: ExecMode(r.byte())})
+		for e := range x.list(&b.execs, 5) {
+			x.uint(&e.ID)
+			x.ref(&e.Node)
+			x.uint(&e.Release)
+			x.byte(&e.Mode)
 		}
 		for i := range b.Releases.all {
-			b.Releases.all[i].Migration = Migration{Command: r.string(), Node: r.string()}
+			migration := &b.Releases.all[i].Migration
+			x.string(&migration.Command)
+			x.string(&migration.Node)
 		}
-		b.migrationHasBegun = r.bool()
-		r.bytes()
+		x.bool(&b.migrationHasBegun)
+		wireSum(x, b.filesBeforeMigration)
 	}
 }
 
@@ -46,19 +33,9 @@ func (s *State) decodeExecs(r *reader) {
 // begins with this byte.
 const migrateMark = 0
 
-func (c *WriteFiles) encodeMigrate(w *writer) {
-	if c.Migrate != "" {
-		w.byte(migrateMark)
-		w.string(c.Migrate)
-	}
-}
-
-func (c *WriteFiles) decodeMigrate(r *reader) {
-	if len(r.b) == 0 || r.b[0] != migrateMark {
-		return
-	}
-	r.byte()
-	if c.Migrate = r.string(); c.Migrate == "" {
-		r.fail("a release's migration has no command")
+func (c *WriteFiles) wireMigrate(x codec) {
+	if x.hasMarked(migrateMark, c.Migrate != "") {
+		x.string(&c.Migrate)
+		x.require(c.Migrate != "", "a release's migration has no command")
 	}
 }

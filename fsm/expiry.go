@@ -30,14 +30,9 @@ type Expire struct {
 // Kind implements Command.
 func (*Expire) Kind() Kind { return KindExpire }
 
-func (c *Expire) encode(w *writer) {
-	w.string(c.Bot)
-	w.int(c.Now)
-}
-
-func (c *Expire) decode(r *reader) {
-	c.Bot = r.string()
-	c.Now = r.int()
+func (c *Expire) wire(x codec) {
+	x.string(&c.Bot)
+	x.int(&c.Now)
 }
 
 func (c *Expire) apply(s *State) Result {

@@ -64,50 +64,57 @@ const (
 // extensions lists the state's extensions by number.
 func (s *State) extensions() []extension {
 	added := s.encodeAddedFields()
+	wireAdded := func(x codec) {
+		if x.isReading() {
+			s.decodeAddedFields(x.r)
+			return
+		}
+		x.w.b = append(x.w.b, added...)
+	}
 	return []extension{
-		{extensionTrust, s.trust.Rev > 0, s.trust.encode, s.trust.decode},
-		{extensionAdminTokens, s.adminTokens.Rev > 0, s.adminTokens.encode, s.adminTokens.decode},
-		{extensionBotTokens, len(s.botTokens.byBot) > 0, s.botTokens.encode, s.botTokens.decode},
-		{extensionAgreed, s.agreed.Index > 0, s.agreed.encode, s.agreed.decode},
-		{extensionEnded, s.anyEnded(), s.encodeEnded, s.decodeEnded},
-		{extensionCounting, s.anyCounted(), s.encodeCounting, s.decodeCounting},
-		{extensionSuccessions, s.anySuccession(), s.encodeSuccessions, s.decodeSuccessions},
-		{extensionRemovals, s.anyRemoval(), s.encodeRemovals, s.decodeRemovals},
-		{extensionHeld, s.BotsHeld != "", s.encodeHeld, s.decodeHeld},
-		{extensionConsumers, len(s.botsWithConsumers()) > 0, s.encodeConsumers, s.decodeConsumers},
-		{extensionDeletions, len(s.botsWithDeletions()) > 0, s.encodeDeletions, s.decodeDeletions},
-		{extensionInvitations, s.anyInvitations(), s.encodeInvitations, s.decodeInvitations},
-		{extensionErasures, s.anyErasure(), s.encodeErasures, s.decodeErasures},
-		{extensionHazards, s.anyHazard(), s.encodeHazards, s.decodeHazards},
-		{extensionLingering, s.anyLingering(), s.encodeLingering, s.decodeLingering},
-		{extensionDeferrals, len(s.botsWithDeferrals()) > 0, s.encodeDeferrals, s.decodeDeferrals},
-		{extensionFiles, len(s.botsWithFiles()) > 0, s.encodeFiles, s.decodeFiles},
-		{extensionQuietWaits, s.anyQuietWait(), s.encodeQuietWaits, s.decodeQuietWaits},
-		{extensionFindings, s.anyFindings(), s.encodeFindings, s.decodeFindings},
-		{extensionPaths, s.anyClusterPaths(), s.encodeClusterPaths, s.decodeClusterPaths},
-		{extensionStops, s.anyStop(), s.encodeStops, s.decodeStops},
-		{extensionExecs, s.anyExecs(), s.encodeExecs, s.decodeExecs},
-		{extensionEnv, s.anyEnv(), s.encodeEnv, s.decodeEnv},
-		{extensionParts, s.anyParts(), s.encodeParts, s.decodeParts},
-		{extensionInterruptions, s.anyInterruptions(), s.encodeInterruptions, s.decodeInterruptions},
-		{extensionFullDisks, s.anyDiskFacts(), s.encodeFullDisks, s.decodeFullDisks},
-		{extensionLastRestarts, s.anyLastRestart(), s.encodeLastRestarts, s.decodeLastRestarts},
-		{extensionAlertWebhooks, s.anyAlertWebhook(), s.encodeAlertWebhooks, s.decodeAlertWebhooks},
-		{extensionPlainNames, s.anyPlainNames(), s.encodePlainNames, s.decodePlainNames},
-		{extensionReleaseAdditions, s.anyReleaseAdditions(), s.encodeReleaseAdditions, s.decodeReleaseAdditions},
-		{extensionSavedFiles, s.anySavedFiles(), s.encodeSavedFiles, s.decodeSavedFiles},
-		{extensionBackups, s.backups != BackupFacts{}, s.backups.encode, s.backups.decode},
-		{extensionRolledBack, s.anyRolledBack(), s.encodeRolledBack, s.decodeRolledBack},
-		{extensionHeartbeats, s.anyHeartbeat(), s.encodeHeartbeats, s.decodeHeartbeats},
-		{extensionAutoRestarts, s.anyAutoRestart(), s.encodeAutoRestarts, s.decodeAutoRestarts},
-		{extensionSuperseded, s.anySuperseded(), s.encodeSuperseded, s.decodeSuperseded},
-		{extensionLackOfDiscord, s.anyLacksDiscord(), s.encodeLackOfDiscord, s.decodeLackOfDiscord},
-		{extensionResumeFacts, s.anyResumeFacts(), s.encodeResumeFacts, s.decodeResumeFacts},
-		{extensionHomes, s.anyHome(), s.encodeHomes, s.decodeHomes},
-		{extensionLeadership, s.Leadership != Leadership{}, s.Leadership.encode, s.Leadership.decode},
-		{extensionLeftOut, s.anyLeftOut(), s.encodeLeftOut, s.decodeLeftOut},
-		{extensionLostCopies, s.anyLostCopies(), s.encodeLostCopies, s.decodeLostCopies},
-		{extensionAddedFields, len(added) > 0, func(w *writer) { w.b = append(w.b, added...) }, s.decodeAddedFields},
+		{extensionTrust, s.trust.Rev > 0, s.trust.wire},
+		{extensionAdminTokens, s.adminTokens.Rev > 0, s.adminTokens.wire},
+		{extensionBotTokens, len(s.botTokens.byBot) > 0, s.botTokens.wire},
+		{extensionAgreed, s.agreed.Index > 0, s.agreed.wire},
+		{extensionEnded, s.anyEnded(), s.wireEnded},
+		{extensionCounting, s.anyCounted(), s.wireCounting},
+		{extensionSuccessions, s.anySuccession(), s.wireSuccessions},
+		{extensionRemovals, s.anyRemoval(), s.wireRemovals},
+		{extensionHeld, s.BotsHeld != "", s.wireHeld},
+		{extensionConsumers, len(s.botsWithConsumers()) > 0, s.wireConsumers},
+		{extensionDeletions, len(s.botsWithDeletions()) > 0, s.wireDeletions},
+		{extensionInvitations, s.anyInvitations(), s.wireInvitations},
+		{extensionErasures, s.anyErasure(), s.wireErasures},
+		{extensionHazards, s.anyHazard(), s.wireHazards},
+		{extensionLingering, s.anyLingering(), s.wireLingering},
+		{extensionDeferrals, len(s.botsWithDeferrals()) > 0, s.wireDeferrals},
+		{extensionFiles, len(s.botsWithFiles()) > 0, s.wireFiles},
+		{extensionQuietWaits, s.anyQuietWait(), s.wireQuietWaits},
+		{extensionFindings, s.anyFindings(), s.wireFindings},
+		{extensionPaths, s.anyClusterPaths(), s.wireClusterPaths},
+		{extensionStops, s.anyStop(), s.wireStops},
+		{extensionExecs, s.anyExecs(), s.wireExecs},
+		{extensionEnv, s.anyEnv(), s.wireEnv},
+		{extensionParts, s.anyParts(), s.wireParts},
+		{extensionInterruptions, s.anyInterruptions(), s.wireInterruptions},
+		{extensionFullDisks, s.anyDiskFacts(), s.wireFullDisks},
+		{extensionLastRestarts, s.anyLastRestart(), s.wireLastRestarts},
+		{extensionAlertWebhooks, s.anyAlertWebhook(), s.wireAlertWebhooks},
+		{extensionPlainNames, s.anyPlainNames(), s.wirePlainNames},
+		{extensionReleaseAdditions, s.anyReleaseAdditions(), s.wireReleaseAdditions},
+		{extensionSavedFiles, s.anySavedFiles(), s.wireSavedFiles},
+		{extensionBackups, s.backups != BackupFacts{}, s.backups.wire},
+		{extensionRolledBack, s.anyRolledBack(), s.wireRolledBack},
+		{extensionHeartbeats, s.anyHeartbeat(), s.wireHeartbeats},
+		{extensionAutoRestarts, s.anyAutoRestart(), s.wireAutoRestarts},
+		{extensionSuperseded, s.anySuperseded(), s.wireSuperseded},
+		{extensionLackOfDiscord, s.anyLacksDiscord(), s.wireLackOfDiscord},
+		{extensionResumeFacts, s.anyResumeFacts(), s.wireResumeFacts},
+		{extensionHomes, s.anyHome(), s.wireHomes},
+		{extensionLeadership, s.Leadership != Leadership{}, s.Leadership.wire},
+		{extensionLeftOut, s.anyLeftOut(), s.wireLeftOut},
+		{extensionLostCopies, s.anyLostCopies(), s.wireLostCopies},
+		{extensionAddedFields, len(added) > 0, wireAdded},
 	}
 }
 
@@ -115,8 +122,15 @@ func (s *State) extensions() []extension {
 type extension struct {
 	number uint64
 	used   bool
-	encode func(*writer)
-	decode func(*reader)
+	wire   func(codec)
+}
+
+func (s *State) wireExtensions(x codec) {
+	if x.isReading() {
+		s.decodeExtensions(x.r)
+		return
+	}
+	s.encodeExtensions(x.w)
 }
 
 func (s *State) encodeExtensions(w *writer) {
@@ -125,7 +139,7 @@ func (s *State) encodeExtensions(w *writer) {
 			continue
 		}
 		var part writer
-		x.encode(&part)
+		x.wire(writing(&part))
 		w.uint(x.number)
 		w.bytes(part.b)
 	}
@@ -142,7 +156,7 @@ func (s *State) decodeExtensions(r *reader) {
 			r.fail("the snapshot has an unknown or out-of-order section: upgrade this node")
 			return
 		}
-		r.within(known[0].decode)
+		r.within(known[0].wire)
 		known = known[1:]
 	}
 }

@@ -32,33 +32,19 @@ type Fail struct {
 // Kind implements Command.
 func (*Fail) Kind() Kind { return KindFail }
 
-func (c *Fail) encode(w *writer) {
-	w.string(c.Bot)
-	w.shard(c.Shard)
-	w.uint(c.Pos)
-	w.ref(c.Runner)
-	w.uint(uint64(c.Attempts))
-	w.bool(c.Alone)
-	w.uint(uint64(len(c.Failed)))
-	for _, f := range c.Failed {
-		w.string(f.Handler)
-		w.string(f.Err)
-		w.uint(uint64(f.Limit))
+func (c *Fail) wire(x codec) {
+	x.string(&c.Bot)
+	x.shard(&c.Shard)
+	x.uint(&c.Pos)
+	x.ref(&c.Runner)
+	x.uint(&c.Attempts)
+	x.bool(&c.Alone)
+	for f := range x.list(&c.Failed, 3) {
+		x.string(&f.Handler)
+		x.string(&f.Err)
+		x.uint(&f.Limit)
 	}
-	w.uint(uint64(c.Retries))
-}
-
-func (c *Fail) decode(r *reader) {
-	c.Bot = r.string()
-	c.Shard = r.shard()
-	c.Pos = r.uint()
-	c.Runner = r.ref()
-	c.Attempts = r.uint32()
-	c.Alone = r.bool()
-	for range r.count(3) {
-		c.Failed = append(c.Failed, HandlerError{Handler: r.string(), Err: r.string(), Limit: r.uint32()})
-	}
-	c.Retries = r.uint32()
+	x.uint(&c.Retries)
 }
 
 func (c *Fail) apply(s *State) Result {

@@ -116,20 +116,12 @@ type ClaimFiles struct {
 // Kind implements Command.
 func (*ClaimFiles) Kind() Kind { return KindClaimFiles }
 
-func (c *ClaimFiles) encode(w *writer) {
-	w.string(c.Bot)
-	w.ref(c.Node)
-	w.uint(c.Rev)
-	w.uint(c.Claim)
-	w.string(c.Unreplicated)
-}
-
-func (c *ClaimFiles) decode(r *reader) {
-	c.Bot = r.string()
-	c.Node = r.ref()
-	c.Rev = r.uint()
-	c.Claim = r.uint()
-	c.Unreplicated = r.string()
+func (c *ClaimFiles) wire(x codec) {
+	x.string(&c.Bot)
+	x.ref(&c.Node)
+	x.uint(&c.Rev)
+	x.uint(&c.Claim)
+	x.string(&c.Unreplicated)
 }
 
 func (c *ClaimFiles) apply(s *State) Result {
@@ -173,16 +165,10 @@ type ResetFiles struct {
 // Kind implements Command.
 func (*ResetFiles) Kind() Kind { return KindResetFiles }
 
-func (c *ResetFiles) encode(w *writer) {
-	w.string(c.Bot)
-	w.uint(c.Rev)
-	w.bool(c.Forget)
-}
-
-func (c *ResetFiles) decode(r *reader) {
-	c.Bot = r.string()
-	c.Rev = r.uint()
-	c.Forget = r.bool()
+func (c *ResetFiles) wire(x codec) {
+	x.string(&c.Bot)
+	x.uint(&c.Rev)
+	x.bool(&c.Forget)
 }
 
 func (c *ResetFiles) apply(s *State) Result {

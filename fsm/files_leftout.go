@@ -56,22 +56,13 @@ func (s *State) anyLeftOut() bool {
 	})
 }
 
-func (s *State) encodeLeftOut(w *writer) {
+func (s *State) wireLeftOut(x codec) {
 	for _, b := range sortedValues(s.bots) {
-		w.strings(b.Files.LeftOut.Wanted)
-		w.strings(b.Files.LeftOut.InForce)
-		w.strings(b.Files.LeftOut.OfSet)
-		for _, saved := range b.Files.Saved {
-			w.strings(saved.LeftOut)
-		}
-	}
-}
-
-func (s *State) decodeLeftOut(r *reader) {
-	for _, b := range sortedValues(s.bots) {
-		b.Files.LeftOut = LeftOut{Wanted: r.strings(), InForce: r.strings(), OfSet: r.strings()}
+		x.strings(&b.Files.LeftOut.Wanted)
+		x.strings(&b.Files.LeftOut.InForce)
+		x.strings(&b.Files.LeftOut.OfSet)
 		for i := range b.Files.Saved {
-			b.Files.Saved[i].LeftOut = r.strings()
+			x.strings(&b.Files.Saved[i].LeftOut)
 		}
 	}
 }

@@ -21,27 +21,14 @@ func (c *ChangePaths) hasLeftOut() bool { return len(c.OldLeftOut)+len(c.NewLeft
 // Kind implements Command.
 func (*ChangePaths) Kind() Kind { return KindChangePaths }
 
-func (c *ChangePaths) encode(w *writer) {
-	w.string(c.Bot)
-	w.strings(c.Old)
-	w.strings(c.New)
-	if c.hasLeftOut() {
-		w.strings(c.OldLeftOut)
-		w.strings(c.NewLeftOut)
-	}
-}
-
-func (c *ChangePaths) decode(r *reader) {
-	c.Bot = r.string()
-	c.Old = r.strings()
-	c.New = r.strings()
-	if len(r.b) == 0 {
-		return
-	}
-	c.OldLeftOut = r.strings()
-	c.NewLeftOut = r.strings()
-	if !c.hasLeftOut() {
-		r.fail("a change of paths ends with empty lists")
+func (c *ChangePaths) wire(x codec) {
+	x.string(&c.Bot)
+	x.strings(&c.Old)
+	x.strings(&c.New)
+	if x.hasMore(c.hasLeftOut()) {
+		x.strings(&c.OldLeftOut)
+		x.strings(&c.NewLeftOut)
+		x.require(c.hasLeftOut(), "a change of paths ends with empty lists")
 	}
 }
 
@@ -82,16 +69,10 @@ type ReportFileLimits struct {
 // Kind implements Command.
 func (*ReportFileLimits) Kind() Kind { return KindReportFileLimits }
 
-func (c *ReportFileLimits) encode(w *writer) {
-	w.string(c.Bot)
-	w.ref(c.Node)
-	c.FileLimits.encode(w)
-}
-
-func (c *ReportFileLimits) decode(r *reader) {
-	c.Bot = r.string()
-	c.Node = r.ref()
-	c.FileLimits.decode(r)
+func (c *ReportFileLimits) wire(x codec) {
+	x.string(&c.Bot)
+	x.ref(&c.Node)
+	c.FileLimits.wire(x)
 }
 
 func (c *ReportFileLimits) apply(s *State) Result {

@@ -120,18 +120,11 @@ type AgeSavedFiles struct {
 // Kind implements Command.
 func (*AgeSavedFiles) Kind() Kind { return KindAgeSavedFiles }
 
-func (c *AgeSavedFiles) encode(w *writer) {
-	w.string(c.Bot)
-	w.uint(c.LastSaved)
-	w.int(c.Now)
-	w.bool(c.MayDrop)
-}
-
-func (c *AgeSavedFiles) decode(r *reader) {
-	c.Bot = r.string()
-	c.LastSaved = r.uint()
-	c.Now = r.int()
-	c.MayDrop = r.bool()
+func (c *AgeSavedFiles) wire(x codec) {
+	x.string(&c.Bot)
+	x.uint(&c.LastSaved)
+	x.int(&c.Now)
+	x.bool(&c.MayDrop)
 }
 
 func (c *AgeSavedFiles) apply(s *State) Result {
@@ -158,38 +151,20 @@ func (s *State) anySavedFiles() bool {
 	})
 }
 
-func (s *State) encodeSavedFiles(w *writer) {
+func (s *State) wireSavedFiles(x codec) {
 	for _, b := range sortedValues(s.bots) {
-		w.strings(b.Files.PutReplaces)
-		w.uint(b.Files.LastSaved)
-		w.uint(uint64(len(b.Files.Saved)))
-		for _, saved := range b.Files.Saved {
-			w.uint(saved.Number)
-			w.byte(byte(saved.Cause))
-			w.uint(saved.CauseNumber)
-			w.uint(saved.LastMigration)
-			w.int(saved.At)
-			w.strings(saved.Paths)
-			w.string(saved.Set.Sum().String()) // this brings the contents into the digest
-		}
-	}
-}
-
-func (s *State) decodeSavedFiles(r *reader) {
-	for _, b := range sortedValues(s.bots) {
-		b.Files.PutReplaces = r.strings()
-		b.Files.LastSaved = r.uint()
-		for range r.count(7) {
-			saved := SavedFiles{
-				Number: r.uint(), Cause: SaveCause(r.byte()), CauseNumber: r.uint(), LastMigration: r.uint(),
-				At: r.int(), Paths: r.strings(),
-			}
-			r.bytes()
-			if saved.Cause >= saveCauses || len(b.Files.Saved) == MaxSavedFiles {
-				r.fail("a worker's saved files have an unknown cause, or are too many")
-				return
-			}
-			b.Files.Saved = append(b.Files.Saved, saved)
+		x.strings(&b.Files.PutReplaces)
+		x.uint(&b.Files.LastSaved)
+		for saved := range x.list(&b.Files.Saved, 7) {
+			x.uint(&saved.Number)
+			x.byte(&saved.Cause)
+			x.uint(&saved.CauseNumber)
+			x.uint(&saved.LastMigration)
+			x.int(&saved.At)
+			x.strings(&saved.Paths)
+			wireSum(x, saved.Set)
+			x.require(saved.Cause < saveCauses && len(b.Files.Saved) <= MaxSavedFiles,
+				"a worker's saved files have an unknown cause, or are too many")
 		}
 	}
 }

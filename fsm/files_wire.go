@@ -1,96 +1,51 @@
 package fsm
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
-// This file encodes a worker's files, releases and nodes for commands, snapshots and the digest. Each decode method
-// reads exactly the fields that its encode method writes, in the same order: that order is the stored format.
+// This file encodes a worker's files, releases and nodes for commands, snapshots and the digest.
 
-func (n *WorkerSetup) encode(w *writer) {
-	w.ref(n.Node)
-	w.uint(n.Supervisor)
-	w.strings(n.Paths)
-	for _, flag := range []bool{n.HasFiles, n.AcceptsDeploys, n.NeedsRelease} {
-		w.bool(flag)
+func (n *WorkerSetup) wire(x codec) {
+	x.ref(&n.Node)
+	x.uint(&n.Supervisor)
+	x.strings(&n.Paths)
+	x.bool(&n.HasFiles)
+	x.bool(&n.AcceptsDeploys)
+	x.bool(&n.NeedsRelease)
+}
+
+func (f *Folder) wire(x codec) {
+	x.string(&f.Code)
+	x.strings(&f.StateFiles)
+}
+
+func (in *Install) wire(x codec) {
+	x.byte(&in.State)
+	x.string(&in.Why)
+	x.string(&in.Output)
+	x.uint(&in.Printed)
+	x.uint(&in.Seq)
+}
+
+func (n *WorkerNode) wire(x codec) {
+	n.WorkerSetup.wire(x)
+	n.Folder.wire(x)
+	for release, install := range x.entries(&n.Installs, 6) {
+		x.uint(release)
+		install.wire(x)
 	}
 }
 
-func (n *WorkerSetup) decode(r *reader) {
-	n.Node = r.ref()
-	n.Supervisor = r.uint()
-	n.Paths = r.strings()
-	n.HasFiles = r.bool()
-	n.AcceptsDeploys = r.bool()
-	n.NeedsRelease = r.bool()
-}
-
-func (f *Folder) encode(w *writer) {
-	w.string(f.Code)
-	w.strings(f.StateFiles)
-}
-
-func (f *Folder) decode(r *reader) {
-	f.Code = r.string()
-	f.StateFiles = r.strings()
-}
-
-func (in *Install) encode(w *writer) {
-	w.byte(byte(in.State))
-	w.string(in.Why)
-	w.string(in.Output)
-	w.uint(in.Printed)
-	w.uint(in.Seq)
-}
-
-func (in *Install) decode(r *reader) {
-	in.State = InstallState(r.byte())
-	in.Why = r.string()
-	in.Output = r.string()
-	in.Printed = r.uint()
-	in.Seq = r.uint()
-}
-
-func (n *WorkerNode) encode(w *writer) {
-	n.WorkerSetup.encode(w)
-	n.Folder.encode(w)
-	w.uint(uint64(len(n.Installs)))
-	for _, number := range sortedKeys(n.Installs, cmp.Compare) {
-		w.uint(number)
-		new(n.Installs[number]).encode(w)
-	}
-}
-
-func (n *WorkerNode) decode(r *reader) {
-	n.WorkerSetup.decode(r)
-	n.Folder.decode(r)
-	n.Installs = make(map[uint64]Install)
-	for range r.count(6) {
-		number := r.uint()
-		in := Install{}
-		in.decode(r)
-		n.Installs[number] = in
-	}
-}
-
-func (info *ReleaseInfo) encode(w *writer) {
-	for _, text := range []string{info.Commit, info.By, info.Install, info.Build} {
-		w.string(text)
-	}
-	w.int(info.At)
-	w.bool(info.LeavesFiles)
-}
-
-func (info *ReleaseInfo) decode(r *reader) {
-	info.Commit = r.string()
-	info.By = r.string()
-	info.Install = r.string()
-	info.Build = r.string()
-	info.At = r.int()
-	info.LeavesFiles = r.bool()
+func (info *ReleaseInfo) wire(x codec) {
+	x.string(&info.Commit)
+	x.string(&info.By)
+	x.string(&info.Install)
+	x.string(&info.Build)
+	x.int(&info.At)
+	x.bool(&info.LeavesFiles)
 }
 
 // fileNumbers lists the numeric fields of the bot's files and releases, in the order in which a snapshot stores them.
@@ -134,66 +89,37 @@ func (s *State) botsWithFiles() []*Bot {
 	return slices.DeleteFunc(sortedValues(s.bots), func(b *Bot) bool { return !b.usesFiles() })
 }
 
-func (s *State) encodeFiles(w *writer) {
-	for _, b := range s.botsWithFiles() {
-		w.string(b.Name)
-		w.strings(b.Files.Paths)
-		w.string(b.Files.Node)
-		w.string(b.Files.Unreplicated)
-		w.uint(uint64(len(b.workerNodes)))
-		for _, n := range b.WorkerNodes() {
-			n.encode(w)
+func (s *State) wireFiles(x codec) {
+	for b := range x.bots(s, x.uncounted(s.botsWithFiles()), "a worker's files refer to an unknown bot") {
+		x.strings(&b.Files.Paths)
+		x.string(&b.Files.Node)
+		x.string(&b.Files.Unreplicated)
+		for n := range x.counted(b.WorkerNodes(), 10) {
+			n.wire(x)
+			x.put(b.workerNodes, n.Node.ID, n)
 		}
-		w.uint(uint64(len(b.Releases.all)))
-		for _, release := range b.Releases.all {
-			release.encode(w)
-			w.byte(byte(release.State))
-			w.string(release.Why)
+		for release := range x.list(&b.Releases.all, 40) {
+			release.wire(x)
+			x.byte(&release.State)
+			x.string(&release.Why)
 		}
-		for _, u := range b.uploads {
-			w.ref(u.sender)
+		for i := range b.uploads {
+			x.ref(&b.uploads[i].sender)
 		}
 		for _, n := range b.fileNumbers() {
-			w.uint(*n)
+			x.uint(n)
 		}
-		for _, set := range b.fileSets() { // this brings the contents into the digest
-			w.string(set.Sum().String())
+		for _, set := range b.fileSets() {
+			wireSum(x, *set)
 		}
 	}
 }
 
-func (s *State) decodeFiles(r *reader) {
-	for len(r.b) > 0 && r.err == nil {
-		b := s.bots[r.string()]
-		if b == nil {
-			r.fail("a worker's files refer to an unknown bot")
-			return
-		}
-		b.Files.Paths = r.strings()
-		b.Files.Node = r.string()
-		b.Files.Unreplicated = r.string()
-		for range r.count(10) {
-			var n WorkerNode
-			n.decode(r)
-			b.workerNodes[n.Node.ID] = n
-		}
-		for range r.count(40) {
-			var release Release
-			release.decode(r)
-			release.State = ReleaseState(r.byte())
-			release.Why = r.string()
-			b.Releases.all = append(b.Releases.all, release)
-		}
-		for i := range b.uploads {
-			b.uploads[i].sender = r.ref()
-		}
-		for _, n := range b.fileNumbers() {
-			*n = r.uint()
-		}
-		for range b.fileSets() {
-			r.bytes()
-		}
-	}
+// wireSum writes the sum of a set of files, which brings the contents into the digest. Reading skips the sum, because
+// the set is read from a section of its own.
+func wireSum(x codec, set fileset.Set) {
+	sum := set.Sum().String()
+	x.string(&sum)
 }
 
 // snapshotSets lists the sets of files that a snapshot has sections for. The saved files come last, the newest first.
@@ -245,9 +171,9 @@ func (b *botCapture) writeFiles(w *sectionWriter) {
 			continue
 		}
 		w.section(sectionFiles)
-		w.item(func(e *writer) {
-			e.string(b.name)
-			e.uint(uint64(i))
+		w.item(func(x codec) {
+			x.string(&b.name)
+			x.uint(&i)
 		})
 		for patch := range fileset.Diff(b.files.base(i), set) {
 			w.chunk(patch)
@@ -278,14 +204,9 @@ func (l *loader) files() {
 	}
 }
 
-func (l *FileLimits) encode(w *writer) {
-	w.string(l.Unable)
-	w.strings(l.Private)
-}
-
-func (l *FileLimits) decode(r *reader) {
-	l.Unable = r.string()
-	l.Private = r.strings()
+func (l *FileLimits) wire(x codec) {
+	x.string(&l.Unable)
+	x.strings(&l.Private)
 }
 
 func (s *State) anyClusterPaths() bool {
@@ -295,25 +216,14 @@ func (s *State) anyClusterPaths() bool {
 	})
 }
 
-func (s *State) encodeClusterPaths(w *writer) {
+func (s *State) wireClusterPaths(x codec) {
 	for _, b := range sortedValues(s.bots) {
-		w.strings(b.Files.Wanted)
-		w.strings(b.Files.InForce)
-		w.bool(b.Files.Restored)
+		x.strings(&b.Files.Wanted)
+		x.strings(&b.Files.InForce)
+		x.bool(&b.Files.Restored)
 		for _, n := range b.WorkerNodes() {
-			n.Limits.encode(w)
-		}
-	}
-}
-
-func (s *State) decodeClusterPaths(r *reader) {
-	for _, b := range sortedValues(s.bots) {
-		b.Files.Wanted = r.strings()
-		b.Files.InForce = r.strings()
-		b.Files.Restored = r.bool()
-		for _, n := range b.WorkerNodes() {
-			n.Limits.decode(r)
-			b.workerNodes[n.Node.ID] = n
+			n.Limits.wire(x)
+			x.put(b.workerNodes, n.Node.ID, n)
 		}
 	}
 }

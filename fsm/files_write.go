@@ -99,42 +99,23 @@ func (c *WriteFiles) Commands(base, next fileset.Set) iter.Seq[*WriteFiles] {
 // Kind implements Command.
 func (*WriteFiles) Kind() Kind { return KindWriteFiles }
 
-func (c *WriteFiles) encode(w *writer) {
-	w.string(c.Bot)
-	w.byte(byte(c.To))
-	for _, n := range []uint64{c.Rev, c.ID, c.Claim, c.Seq} {
-		w.uint(n)
-	}
-	w.strings(c.Paths)
-	w.ref(c.Sender)
-	c.Release.encode(w)
-	w.bool(c.Last)
-	w.string(c.Sum)
-	w.bytes(c.Patch)
-	c.encodeMigrate(w)
-	c.encodeAdditions(w)
-	c.Wait.encodeLast(w)
-}
-
-func (c *WriteFiles) decode(r *reader) {
-	c.Bot = r.string()
-	c.To = Target(r.byte())
-	c.Rev = r.uint()
-	c.ID = r.uint()
-	c.Claim = r.uint()
-	c.Seq = r.uint()
-	c.Paths = r.strings()
-	c.Sender = r.ref()
-	c.Release.decode(r)
-	c.Last = r.bool()
-	c.Sum = r.string()
-	c.Patch = r.bytes()
-	c.decodeMigrate(r)
-	c.decodeAdditions(r)
-	c.Wait.decodeLast(r)
-	if c.To >= targets || c.ID == 0 {
-		r.fail("a patch of files has an unknown target, or no id")
-	}
+func (c *WriteFiles) wire(x codec) {
+	x.string(&c.Bot)
+	x.byte(&c.To)
+	x.uint(&c.Rev)
+	x.uint(&c.ID)
+	x.uint(&c.Claim)
+	x.uint(&c.Seq)
+	x.strings(&c.Paths)
+	x.ref(&c.Sender)
+	c.Release.wire(x)
+	x.bool(&c.Last)
+	x.string(&c.Sum)
+	x.bytes(&c.Patch)
+	c.wireMigrate(x)
+	c.wireAdditions(x)
+	c.Wait.wireLast(x)
+	x.require(c.To < targets && c.ID != 0, "a patch of files has an unknown target, or no id")
 }
 
 func (c *WriteFiles) apply(s *State) Result {

@@ -56,29 +56,18 @@ func Fragments(c *Events, encoded []byte) iter.Seq[*Fragment] {
 // Kind implements Command.
 func (*Fragment) Kind() Kind { return KindFragment }
 
-func (c *Fragment) encode(w *writer) {
-	w.string(c.Bot)
-	w.shard(c.Shard)
-	w.string(c.SID)
-	w.int(c.Last)
-	for _, n := range [...]uint64{c.Epoch, c.Session, c.Sum.Hi, c.Sum.Lo, c.Size, c.At} {
-		w.uint(n)
-	}
-	w.bytes(c.Data)
-}
-
-func (c *Fragment) decode(r *reader) {
-	c.Bot = r.string()
-	c.Shard = r.shard()
-	c.SID = r.string()
-	c.Last = r.int()
-	c.Epoch = r.uint()
-	c.Session = r.uint()
-	c.Sum.Hi = r.uint()
-	c.Sum.Lo = r.uint()
-	c.Size = r.uint()
-	c.At = r.uint()
-	c.Data = r.bytes()
+func (c *Fragment) wire(x codec) {
+	x.string(&c.Bot)
+	x.shard(&c.Shard)
+	x.string(&c.SID)
+	x.int(&c.Last)
+	x.uint(&c.Epoch)
+	x.uint(&c.Session)
+	x.uint(&c.Sum.Hi)
+	x.uint(&c.Sum.Lo)
+	x.uint(&c.Size)
+	x.uint(&c.At)
+	x.bytes(&c.Data)
 }
 
 func (c *Fragment) end() uint64 { return c.At + uint64(len(c.Data)) }
@@ -143,7 +132,7 @@ func (all fragments) digest() (sum Digest) {
 		w.byte('p')
 		p.At = p.end()
 		p.Data = nil
-		p.encode(&w)
+		p.wire(writing(&w))
 		sum.add(w.hash())
 	}
 	return sum
@@ -156,7 +145,7 @@ func (all fragments) write(w *sectionWriter) {
 	w.section(sectionFragments)
 	for _, k := range sortedKeys(all, ShardKey.compare) {
 		p := all[k]
-		w.item(p.encode)
+		w.item(p.wire)
 	}
 	w.end()
 }
@@ -164,7 +153,7 @@ func (all fragments) write(w *sectionWriter) {
 // loadFragments restores an incomplete command from a snapshot.
 func (s *State) loadFragments(r *reader) error {
 	var p Fragment
-	p.decode(r)
+	p.wire(reading(r))
 	b := s.bots[p.Bot]
 	if b == nil || p.At != 0 {
 		r.fail("a partly received batch of events refers to an unknown bot, or lacks its first part")

@@ -273,11 +273,11 @@ func TestGoldenAdditions(t *testing.T) {
 	counted.must(&Rules{N: rulesCounted}, &PutClientKey{Bot: testBot, Key: webKey}, opened("a", joe))
 	counted.bot().clients.sessions["a"].Counting = Counting{Rules: 5, Self: 300, Teller: 1}
 	var w writer
-	counted.state.encodeCounting(&w)
+	counted.state.wireCounting(writing(&w))
 	lines.Add("counted session", w.b)
 	counted.bot().kv.deletions = []deletion{{prefix: "p/", rev: 300, next: "p/q"}}
 	w = writer{}
-	counted.state.encodeDeletions(&w)
+	counted.state.wireDeletions(writing(&w))
 	lines.Add("deleted prefix", w.b)
 	golden(t, "additions.txt", lines.String())
 }

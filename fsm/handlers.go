@@ -28,44 +28,23 @@ type RegisterHandlers struct {
 // Kind implements Command.
 func (*RegisterHandlers) Kind() Kind { return KindRegisterHandlers }
 
-func (c *RegisterHandlers) encode(w *writer) {
-	w.ref(c.Node)
-	encodeBotHandlers(w, c.Bots)
+func (c *RegisterHandlers) wire(x codec) {
+	x.ref(&c.Node)
+	wireBotHandlers(x, &c.Bots)
 }
 
-func (c *RegisterHandlers) decode(r *reader) {
-	c.Node = r.ref()
-	c.Bots = decodeBotHandlers(r)
-}
-
-func encodeBotHandlers(w *writer, bots []BotHandlers) {
-	w.uint(uint64(len(bots)))
-	for _, b := range bots {
-		w.string(b.Bot)
-		encodeInterests(w, b.Handlers)
+func wireBotHandlers(x codec, bots *[]BotHandlers) {
+	for b := range x.list(bots, 2) {
+		x.string(&b.Bot)
+		wireInterests(x, &b.Handlers)
 	}
 }
 
-func decodeBotHandlers(r *reader) (bots []BotHandlers) {
-	for range r.count(2) {
-		bots = append(bots, BotHandlers{Bot: r.string(), Handlers: decodeInterests(r)})
+func wireInterests(x codec, list *[]Interest) {
+	for in := range x.list(list, 2) {
+		x.string(&in.Type)
+		x.strings(&in.Handlers)
 	}
-	return bots
-}
-
-func encodeInterests(w *writer, list []Interest) {
-	w.uint(uint64(len(list)))
-	for _, in := range list {
-		w.string(in.Type)
-		w.strings(in.Handlers)
-	}
-}
-
-func decodeInterests(r *reader) (list []Interest) {
-	for range r.count(2) {
-		list = append(list, Interest{Type: r.string(), Handlers: r.strings()})
-	}
-	return list
 }
 
 func (c *RegisterHandlers) apply(s *State) Result {

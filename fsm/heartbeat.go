@@ -22,14 +22,8 @@ func (s *State) anyHeartbeat() bool {
 	return slices.ContainsFunc(sortedValues(s.bots), func(b *Bot) bool { return b.Heartbeat.Rev > 0 })
 }
 
-func (s *State) encodeHeartbeats(w *writer) {
+func (s *State) wireHeartbeats(x codec) {
 	for _, b := range sortedValues(s.bots) {
-		b.Heartbeat.encode(w)
-	}
-}
-
-func (s *State) decodeHeartbeats(r *reader) {
-	for _, b := range sortedValues(s.bots) {
-		b.Heartbeat.decode(r)
+		b.Heartbeat.wire(x)
 	}
 }

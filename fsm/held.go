@@ -11,8 +11,7 @@ type HoldBots struct {
 // Kind implements Command.
 func (*HoldBots) Kind() Kind { return KindHoldBots }
 
-func (c *HoldBots) encode(w *writer) { w.string(c.Why) }
-func (c *HoldBots) decode(r *reader) { c.Why = r.string() }
+func (c *HoldBots) wire(x codec) { x.string(&c.Why) }
 
 func (c *HoldBots) apply(s *State) Result {
 	if c.Why != "" && len(s.bots) > 0 {
@@ -34,5 +33,4 @@ func startsWork(k Kind) bool {
 
 var botsHeld = refused("the cluster's bots are on hold: run `botnode unhold` to start them")
 
-func (s *State) encodeHeld(w *writer) { w.string(s.BotsHeld) }
-func (s *State) decodeHeld(r *reader) { s.BotsHeld = r.string() }
+func (s *State) wireHeld(x codec) { x.string(&s.BotsHeld) }

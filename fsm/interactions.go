@@ -101,25 +101,18 @@ func (in *interactions) forgetOldest() {
 func (n *storedInteraction) digest() Digest {
 	w := writer{b: make([]byte, 0, 64)}
 	w.byte('i')
-	n.encode(&w)
+	n.wire(writing(&w))
 	return w.hash()
 }
 
-func (n *storedInteraction) encode(w *writer) {
-	w.bytes(n.token[:])
-	w.uint(uint64(n.ID))
-	w.uint(uint64(n.Application))
-	w.int(n.At)
+func (n *storedInteraction) wire(x codec) {
+	n.token.wire(x)
+	x.uint(&n.ID)
+	x.uint(&n.Application)
+	x.int(&n.At)
 }
 
-func (n *storedInteraction) decode(r *reader) {
-	if copy(n.token[:], r.bytes()) != len(n.token) {
-		r.fail("interaction token hash has the wrong length")
-	}
-	n.ID = discord.Snowflake(r.uint())
-	n.Application = discord.Snowflake(r.uint())
-	n.At = r.int()
-}
+func (h *tokenHash) wire(x codec) { x.array(h[:], "interaction token hash has the wrong length") }
 
 // loadInteraction restores an interaction from a snapshot.
 func (s *State) loadInteraction(r *reader) error {
@@ -129,7 +122,7 @@ func (s *State) loadInteraction(r *reader) error {
 		return r.err
 	}
 	var n storedInteraction
-	n.decode(r)
+	n.wire(reading(r))
 	b.interactions.put(n)
 	return nil
 }

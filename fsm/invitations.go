@@ -1,7 +1,6 @@
 package fsm
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/botnode/botnode/discord"
@@ -87,38 +86,17 @@ func (s *State) anyInvitations() bool {
 	return false
 }
 
-func (s *State) encodeInvitations(w *writer) {
-	for _, b := range sortedValues(s.bots) {
-		w.string(b.Name)
-		listed := b.listedShards()
-		w.uint(uint64(len(listed)))
-		for _, sh := range listed {
-			w.shard(sh.Key)
-		}
-		w.uint(uint64(len(b.invited)))
-		for _, guild := range slices.Sorted(maps.Keys(b.invited)) {
-			w.uint(uint64(guild))
-		}
-	}
-}
-
-func (s *State) decodeInvitations(r *reader) {
-	for len(r.b) > 0 && r.err == nil {
-		b := s.bots[r.string()]
-		if b == nil {
-			r.fail("the saved list of newly joined guilds refers to an unknown bot")
-			return
-		}
-		for range r.count(2) {
-			sh := b.shards[r.shard()]
-			if sh == nil {
-				r.fail("a saved guild list refers to an unknown shard")
-				return
+func (s *State) wireInvitations(x codec) {
+	const unknownBot = "the saved list of newly joined guilds refers to an unknown bot"
+	for b := range x.bots(s, x.uncounted(sortedValues(s.bots)), unknownBot) {
+		for sh := range x.shards(b, x.counted(b.listedShards(), 2), "a saved guild list refers to an unknown shard") {
+			if x.isReading() {
+				sh.listed = true
 			}
-			sh.listed = true
 		}
-		for range r.count(1) {
-			b.invited[snowflake(r)] = true
+		for guild, isInvited := range x.entries(&b.invited, 1) {
+			x.uint(guild)
+			*isInvited = true
 		}
 	}
 }

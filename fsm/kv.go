@@ -192,30 +192,20 @@ func (c *KVWrite) changes() []KVChange { return append([]KVChange{c.Change}, c.A
 // Kind implements Command.
 func (*KVWrite) Kind() Kind { return KindKVWrite }
 
-func (c *KVWrite) encode(w *writer) {
-	w.string(c.Bot)
-	w.uint(c.ID)
-	w.bool(c.Conditional)
-	w.uint(c.IfVersion)
-	encodeChanges(w, c.changes())
-	w.string(c.Lock)
-	w.uint(c.Fence)
-}
-
-func (c *KVWrite) decode(r *reader) {
-	c.Bot = r.string()
-	c.ID = r.uint()
-	c.Conditional = r.bool()
-	c.IfVersion = r.uint()
-	changes := decodeChanges(r)
-	if len(changes) == 0 {
-		r.fail("a key-value write must have a key")
-		return
+func (c *KVWrite) wire(x codec) {
+	x.string(&c.Bot)
+	x.uint(&c.ID)
+	x.bool(&c.Conditional)
+	x.uint(&c.IfVersion)
+	changes := c.changes()
+	wireChanges(x, &changes)
+	x.require(len(changes) > 0, "a key-value write must have a key")
+	if x.isReading() && len(changes) > 0 {
+		c.Change = changes[0]
+		c.Also = append([]KVChange(nil), changes[1:]...)
 	}
-	c.Change = changes[0]
-	c.Also = append([]KVChange(nil), changes[1:]...)
-	c.Lock = r.string()
-	c.Fence = r.uint()
+	x.string(&c.Lock)
+	x.uint(&c.Fence)
 }
 
 func (c *KVWrite) apply(s *State) Result {
@@ -295,29 +285,18 @@ func (ch *KVChange) removal() byte {
 	return removesNothing
 }
 
-func encodeChanges(w *writer, changes []KVChange) {
-	w.uint(uint64(len(changes)))
-	for _, ch := range changes {
-		w.string(ch.Key)
-		w.byte(ch.removal())
-		w.bytes(ch.Value)
-		w.int(ch.Expires)
-		w.int(ch.Add)
-	}
-}
-
-func decodeChanges(r *reader) []KVChange {
-	var changes []KVChange
-	for range r.count(5) {
-		key := r.string()
-		removal := r.byte()
-		if removal > removesPrefix {
-			r.fail("unknown key-value operation")
+func wireChanges(x codec, changes *[]KVChange) {
+	for ch := range x.list(changes, 5) {
+		x.string(&ch.Key)
+		removal := ch.removal()
+		x.byte(&removal)
+		x.require(removal <= removesPrefix, "unknown key-value operation")
+		if x.isReading() {
+			ch.Delete = removal == removesKey
+			ch.DeletePrefix = removal == removesPrefix
 		}
-		changes = append(changes, KVChange{
-			Key: key, Delete: removal == removesKey, DeletePrefix: removal == removesPrefix,
-			Value: r.bytes(), Expires: r.int(), Add: r.int(),
-		})
+		x.bytes(&ch.Value)
+		x.int(&ch.Expires)
+		x.int(&ch.Add)
 	}
-	return changes
 }

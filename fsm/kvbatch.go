@@ -15,16 +15,10 @@ type KVBatch struct {
 // Kind implements Command.
 func (*KVBatch) Kind() Kind { return KindKVBatch }
 
-func (c *KVBatch) encode(w *writer) {
-	w.string(c.Bot)
-	w.uint(c.ID)
-	encodeChanges(w, c.Changes)
-}
-
-func (c *KVBatch) decode(r *reader) {
-	c.Bot = r.string()
-	c.ID = r.uint()
-	c.Changes = decodeChanges(r)
+func (c *KVBatch) wire(x codec) {
+	x.string(&c.Bot)
+	x.uint(&c.ID)
+	wireChanges(x, &c.Changes)
 }
 
 func (c *KVBatch) apply(s *State) Result {

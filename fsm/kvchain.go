@@ -51,34 +51,18 @@ type Link struct {
 // IsZero reports whether the link has no conditions.
 func (l *Link) IsZero() bool { return len(l.After)+len(l.Reads)+len(l.Claim) == 0 }
 
-func (l *Link) encode(w *writer) {
-	w.uint(uint64(len(l.After)))
-	for _, run := range l.After {
-		w.shard(run.Shard)
-		w.uint(run.Pos)
-		w.string(run.Handler)
+func (l *Link) wire(x codec) {
+	for run := range x.list(&l.After, 4) {
+		x.shard(&run.Shard)
+		x.uint(&run.Pos)
+		x.string(&run.Handler)
 	}
-	w.uint(uint64(len(l.Reads)))
-	for _, read := range l.Reads {
-		w.string(read.Key)
-		w.bytes(read.Sum[:])
+	for read := range x.list(&l.Reads, 2+sha256.Size) {
+		x.string(&read.Key)
+		x.hash(&read.Sum)
 	}
-	w.string(l.Claim)
-}
-
-func (l *Link) decode(r *reader) {
-	for range r.count(4) {
-		l.After = append(l.After, RunID{Shard: r.shard(), Pos: r.uint(), Handler: r.string()})
-	}
-	for range r.count(2 + sha256.Size) {
-		read := KVContent{Key: r.string()}
-		r.hash(&read.Sum)
-		l.Reads = append(l.Reads, read)
-	}
-	l.Claim = r.string()
-	if l.IsZero() {
-		r.fail("a link of a chain of commits must name a predecessor or a key")
-	}
+	x.string(&l.Claim)
+	x.require(!l.IsZero(), "a link of a chain of commits must name a predecessor or a key")
 }
 
 // unfinished returns a run's entry, or nil if the run's handler has left it.

@@ -82,29 +82,12 @@ func (s *State) botsWithDeletions() []*Bot {
 	return slices.DeleteFunc(sortedValues(s.bots), func(b *Bot) bool { return len(b.kv.deletions) == 0 })
 }
 
-func (s *State) encodeDeletions(w *writer) {
-	bots := s.botsWithDeletions()
-	w.uint(uint64(len(bots)))
-	for _, b := range bots {
-		w.string(b.Name)
-		w.uint(uint64(len(b.kv.deletions)))
-		for _, d := range b.kv.deletions {
-			w.string(d.prefix)
-			w.uint(d.rev)
-			w.string(d.next)
-		}
-	}
-}
-
-func (s *State) decodeDeletions(r *reader) {
-	for range r.count(2) {
-		b := s.bots[r.string()]
-		if b == nil {
-			r.fail("a saved deletion of keys refers to an unknown bot")
-			return
-		}
-		for range r.count(3) {
-			b.kv.deletions = append(b.kv.deletions, deletion{prefix: r.string(), rev: r.uint(), next: r.string()})
+func (s *State) wireDeletions(x codec) {
+	for b := range x.bots(s, x.counted(s.botsWithDeletions(), 2), "a saved deletion of keys refers to an unknown bot") {
+		for d := range x.list(&b.kv.deletions, 3) {
+			x.string(&d.prefix)
+			x.uint(&d.rev)
+			x.string(&d.next)
 		}
 	}
 }

@@ -31,13 +31,11 @@ type RecentMoves struct {
 	InARow uint64
 }
 
-func (m *RecentMoves) encode(w *writer) {
-	w.ref(m.To)
-	w.int(m.At)
-	w.uint(m.InARow)
+func (m *RecentMoves) wire(x codec) {
+	x.ref(&m.To)
+	x.int(&m.At)
+	x.uint(&m.InARow)
 }
-
-func (m *RecentMoves) decode(r *reader) { *m = RecentMoves{To: r.ref(), At: r.int(), InARow: r.uint()} }
 
 // Leadership says how the leadership has last been moved.
 type Leadership struct {
@@ -47,14 +45,9 @@ type Leadership struct {
 	Transfers RecentMoves
 }
 
-func (l *Leadership) encode(w *writer) {
-	w.uint(l.PinnedTerm)
-	l.Transfers.encode(w)
-}
-
-func (l *Leadership) decode(r *reader) {
-	l.PinnedTerm = r.uint()
-	l.Transfers.decode(r)
+func (l *Leadership) wire(x codec) {
+	x.uint(&l.PinnedTerm)
+	l.Transfers.wire(x)
 }
 
 // PinLeader records that an operator has chosen the leader of a term.
@@ -65,8 +58,7 @@ type PinLeader struct{ Term uint64 }
 // Kind implements Command.
 func (*PinLeader) Kind() Kind { return KindPinLeader }
 
-func (c *PinLeader) encode(w *writer) { w.uint(c.Term) }
-func (c *PinLeader) decode(r *reader) { c.Term = r.uint() }
+func (c *PinLeader) wire(x codec) { x.uint(&c.Term) }
 
 func (c *PinLeader) apply(s *State) Result {
 	s.Leadership.PinnedTerm = max(s.Leadership.PinnedTerm, c.Term)
@@ -84,14 +76,9 @@ type AnnounceTransfer struct {
 // Kind implements Command.
 func (*AnnounceTransfer) Kind() Kind { return KindAnnounceTransfer }
 
-func (c *AnnounceTransfer) encode(w *writer) {
-	w.uint(c.Term)
-	c.Transfers.encode(w)
-}
-
-func (c *AnnounceTransfer) decode(r *reader) {
-	c.Term = r.uint()
-	c.Transfers.decode(r)
+func (c *AnnounceTransfer) wire(x codec) {
+	x.uint(&c.Term)
+	c.Transfers.wire(x)
 }
 
 func (c *AnnounceTransfer) apply(s *State) Result {

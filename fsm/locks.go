@@ -25,16 +25,10 @@ type Lock struct {
 // Kind implements Command.
 func (*Lock) Kind() Kind { return KindLock }
 
-func (c *Lock) encode(w *writer) {
-	w.string(c.Bot)
-	w.string(c.Name)
-	w.ref(c.Node)
-}
-
-func (c *Lock) decode(r *reader) {
-	c.Bot = r.string()
-	c.Name = r.string()
-	c.Node = r.ref()
+func (c *Lock) wire(x codec) {
+	x.string(&c.Bot)
+	x.string(&c.Name)
+	x.ref(&c.Node)
 }
 
 func (c *Lock) apply(s *State) Result {
@@ -72,16 +66,10 @@ type Unlock struct {
 // Kind implements Command.
 func (*Unlock) Kind() Kind { return KindUnlock }
 
-func (c *Unlock) encode(w *writer) {
-	w.string(c.Bot)
-	w.string(c.Name)
-	w.uint(c.Fence)
-}
-
-func (c *Unlock) decode(r *reader) {
-	c.Bot = r.string()
-	c.Name = r.string()
-	c.Fence = r.uint()
+func (c *Unlock) wire(x codec) {
+	x.string(&c.Bot)
+	x.string(&c.Name)
+	x.uint(&c.Fence)
 }
 
 func (c *Unlock) apply(s *State) Result {

@@ -195,7 +195,7 @@ func TestSameLogSameBytes(t *testing.T) {
 			b.entry(entry)
 		}
 		var enc writer
-		b.state.encodeMetadata(&enc)
+		b.state.wireMetadata(writing(&enc))
 		if i == 0 {
 			metadata, changes, snap = enc.b, w.last, b.snapshot()
 			if len(changes.Altered) < 32 {

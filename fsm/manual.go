@@ -19,16 +19,10 @@ type Disconnect struct {
 // Kind implements Command.
 func (*Disconnect) Kind() Kind { return KindDisconnect }
 
-func (c *Disconnect) encode(w *writer) {
-	w.string(c.Bot)
-	w.shard(c.Shard)
-	w.uint(c.Epoch)
-}
-
-func (c *Disconnect) decode(r *reader) {
-	c.Bot = r.string()
-	c.Shard = r.shard()
-	c.Epoch = r.uint()
+func (c *Disconnect) wire(x codec) {
+	x.string(&c.Bot)
+	x.shard(&c.Shard)
+	x.uint(&c.Epoch)
 }
 
 func (c *Disconnect) apply(s *State) Result {
@@ -84,28 +78,16 @@ type Connect struct {
 // Kind implements Command.
 func (*Connect) Kind() Kind { return KindConnect }
 
-func (c *Connect) encode(w *writer) {
-	w.string(c.Bot)
-	w.shard(c.Shard)
-	w.uint(c.Epoch)
-	w.ref(c.To)
-	w.string(c.SID)
-	w.string(c.URL)
-	w.int(c.C)
-	w.int(c.Guilds)
-	w.int(c.At)
-}
-
-func (c *Connect) decode(r *reader) {
-	c.Bot = r.string()
-	c.Shard = r.shard()
-	c.Epoch = r.uint()
-	c.To = r.ref()
-	c.SID = r.string()
-	c.URL = r.string()
-	c.C = r.int()
-	c.Guilds = r.int()
-	c.At = r.int()
+func (c *Connect) wire(x codec) {
+	x.string(&c.Bot)
+	x.shard(&c.Shard)
+	x.uint(&c.Epoch)
+	x.ref(&c.To)
+	x.string(&c.SID)
+	x.string(&c.URL)
+	x.int(&c.C)
+	x.int(&c.Guilds)
+	x.int(&c.At)
 }
 
 func (c *Connect) apply(s *State) Result {
@@ -199,23 +181,13 @@ type Imported struct {
 // Kind implements Command.
 func (*Import) Kind() Kind { return KindImport }
 
-func (c *Import) encode(w *writer) {
-	w.string(c.Bot)
-	w.shard(c.Shard)
-	w.uint(c.Epoch)
-	w.uint(uint64(len(c.Evs)))
-	for _, e := range c.Evs {
-		w.string(e.Type)
-		w.bytes(e.Raw)
-	}
-}
-
-func (c *Import) decode(r *reader) {
-	c.Bot = r.string()
-	c.Shard = r.shard()
-	c.Epoch = r.uint()
-	for range r.count(2) {
-		c.Evs = append(c.Evs, Imported{Type: r.string(), Raw: r.bytes()})
+func (c *Import) wire(x codec) {
+	x.string(&c.Bot)
+	x.shard(&c.Shard)
+	x.uint(&c.Epoch)
+	for e := range x.list(&c.Evs, 2) {
+		x.string(&e.Type)
+		x.bytes(&e.Raw)
 	}
 }
 

@@ -14,14 +14,9 @@ type ReportDiscord struct {
 // Kind implements Command.
 func (*ReportDiscord) Kind() Kind { return KindReportDiscord }
 
-func (c *ReportDiscord) encode(w *writer) {
-	w.ref(c.Node)
-	w.bool(c.IsLacking)
-}
-
-func (c *ReportDiscord) decode(r *reader) {
-	c.Node = r.ref()
-	c.IsLacking = r.bool()
+func (c *ReportDiscord) wire(x codec) {
+	x.ref(&c.Node)
+	x.bool(&c.IsLacking)
 }
 
 func (c *ReportDiscord) apply(s *State) Result {
@@ -57,14 +52,8 @@ func (s *State) anyLacksDiscord() bool {
 	return slices.ContainsFunc(sortedValues(s.nodes), func(n *Node) bool { return n.LacksDiscord })
 }
 
-func (s *State) encodeLackOfDiscord(w *writer) {
+func (s *State) wireLackOfDiscord(x codec) {
 	for _, n := range sortedValues(s.nodes) {
-		w.bool(n.LacksDiscord)
-	}
-}
-
-func (s *State) decodeLackOfDiscord(r *reader) {
-	for _, n := range sortedValues(s.nodes) {
-		n.LacksDiscord = r.bool()
+		x.bool(&n.LacksDiscord)
 	}
 }

@@ -12,14 +12,9 @@ type ReportSlowDisk struct {
 // Kind implements Command.
 func (*ReportSlowDisk) Kind() Kind { return KindReportSlowDisk }
 
-func (c *ReportSlowDisk) encode(w *writer) {
-	w.ref(c.Node)
-	w.bool(c.IsSlow)
-}
-
-func (c *ReportSlowDisk) decode(r *reader) {
-	c.Node = r.ref()
-	c.IsSlow = r.bool()
+func (c *ReportSlowDisk) wire(x codec) {
+	x.ref(&c.Node)
+	x.bool(&c.IsSlow)
 }
 
 func (c *ReportSlowDisk) apply(s *State) Result {

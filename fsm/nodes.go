@@ -6,8 +6,7 @@ type Init struct{ ClusterID string }
 // Kind implements Command.
 func (*Init) Kind() Kind { return KindInit }
 
-func (c *Init) encode(w *writer) { w.string(c.ClusterID) }
-func (c *Init) decode(r *reader) { c.ClusterID = r.string() }
+func (c *Init) wire(x codec) { x.string(&c.ClusterID) }
 
 func (c *Init) apply(s *State) Result {
 	if s.ClusterID != "" && s.ClusterID != c.ClusterID {
@@ -34,16 +33,10 @@ type Up struct {
 // Kind implements Command.
 func (*Up) Kind() Kind { return KindUp }
 
-func (c *Up) encode(w *writer) {
-	w.ref(c.Node)
-	w.uint(uint64(c.Weight))
-	w.uint(uint64(c.MaxShards))
-}
-
-func (c *Up) decode(r *reader) {
-	c.Node = r.ref()
-	c.Weight = r.uint32()
-	c.MaxShards = r.uint32()
+func (c *Up) wire(x codec) {
+	x.ref(&c.Node)
+	x.uint(&c.Weight)
+	x.uint(&c.MaxShards)
 }
 
 func (c *Up) apply(s *State) Result {
@@ -81,8 +74,7 @@ type Down struct{ Node NodeRef }
 // Kind implements Command.
 func (*Down) Kind() Kind { return KindDown }
 
-func (c *Down) encode(w *writer) { w.ref(c.Node) }
-func (c *Down) decode(r *reader) { c.Node = r.ref() }
+func (c *Down) wire(x codec) { x.ref(&c.Node) }
 
 func (c *Down) apply(s *State) Result {
 	n := s.nodes[c.Node.ID]
@@ -125,8 +117,7 @@ type Enlist struct{ Node NodeRef }
 // Kind implements Command.
 func (*Enlist) Kind() Kind { return KindEnlist }
 
-func (c *Enlist) encode(w *writer) { w.ref(c.Node) }
-func (c *Enlist) decode(r *reader) { c.Node = r.ref() }
+func (c *Enlist) wire(x codec) { x.ref(&c.Node) }
 
 func (c *Enlist) apply(s *State) Result {
 	n := s.node(c.Node)
@@ -144,8 +135,7 @@ type Forget struct{ ID string }
 // Kind implements Command.
 func (*Forget) Kind() Kind { return KindForget }
 
-func (c *Forget) encode(w *writer) { w.string(c.ID) }
-func (c *Forget) decode(r *reader) { c.ID = r.string() }
+func (c *Forget) wire(x codec) { x.string(&c.ID) }
 
 func (c *Forget) apply(s *State) Result {
 	trusted := s.trust.drop(c.ID)
@@ -177,14 +167,9 @@ type Drain struct {
 // Kind implements Command.
 func (*Drain) Kind() Kind { return KindDrain }
 
-func (c *Drain) encode(w *writer) {
-	w.string(c.ID)
-	w.bool(c.On)
-}
-
-func (c *Drain) decode(r *reader) {
-	c.ID = r.string()
-	c.On = r.bool()
+func (c *Drain) wire(x codec) {
+	x.string(&c.ID)
+	x.bool(&c.On)
 }
 
 func (c *Drain) apply(s *State) Result {
@@ -213,14 +198,9 @@ type Renew struct {
 // Kind implements Command.
 func (*Renew) Kind() Kind { return KindRenew }
 
-func (c *Renew) encode(w *writer) {
-	w.uint(c.Generation)
-	w.bool(c.KeepSessions)
-}
-
-func (c *Renew) decode(r *reader) {
-	c.Generation = r.uint()
-	c.KeepSessions = r.bool()
+func (c *Renew) wire(x codec) {
+	x.uint(&c.Generation)
+	x.bool(&c.KeepSessions)
 }
 
 func (c *Renew) apply(s *State) Result {

@@ -12,14 +12,9 @@ type MarkOutdated struct {
 // Kind implements Command.
 func (*MarkOutdated) Kind() Kind { return KindMarkOutdated }
 
-func (c *MarkOutdated) encode(w *writer) {
-	w.string(c.ID)
-	w.bool(c.On)
-}
-
-func (c *MarkOutdated) decode(r *reader) {
-	c.ID = r.string()
-	c.On = r.bool()
+func (c *MarkOutdated) wire(x codec) {
+	x.string(&c.ID)
+	x.bool(&c.On)
 }
 
 func (c *MarkOutdated) apply(s *State) Result {

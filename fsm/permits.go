@@ -9,16 +9,15 @@ type Budget struct {
 // Kind implements Command.
 func (*Budget) Kind() Kind { return KindBudget }
 
-func (c *Budget) encode(w *writer) {
-	w.string(c.Bot)
-	w.int(int64(c.Budget.Remaining))
-	w.int(int64(c.Budget.Limit))
-	w.int(int64(c.Budget.MaxConcurrency))
+func (c *Budget) wire(x codec) {
+	x.string(&c.Bot)
+	c.Budget.wire(x)
 }
 
-func (c *Budget) decode(r *reader) {
-	c.Bot = r.string()
-	c.Budget = IdentifyBudget{Remaining: int(r.int()), Limit: int(r.int()), MaxConcurrency: int(r.int())}
+func (b *IdentifyBudget) wire(x codec) {
+	x.int(&b.Remaining)
+	x.int(&b.Limit)
+	x.int(&b.MaxConcurrency)
 }
 
 func (c *Budget) apply(s *State) Result {
@@ -47,20 +46,12 @@ type Permit struct {
 // Kind implements Command.
 func (*Permit) Kind() Kind { return KindPermit }
 
-func (c *Permit) encode(w *writer) {
-	w.string(c.Bot)
-	w.shard(c.Shard)
-	w.uint(c.Epoch)
-	w.uint(uint64(c.Key))
-	w.uint(c.Ask)
-}
-
-func (c *Permit) decode(r *reader) {
-	c.Bot = r.string()
-	c.Shard = r.shard()
-	c.Epoch = r.uint()
-	c.Key = r.uint32()
-	c.Ask = r.uint()
+func (c *Permit) wire(x codec) {
+	x.string(&c.Bot)
+	x.shard(&c.Shard)
+	x.uint(&c.Epoch)
+	x.uint(&c.Key)
+	x.uint(&c.Ask)
 }
 
 func (c *Permit) apply(s *State) Result {
@@ -105,20 +96,12 @@ type ReleasePermit struct {
 // Kind implements Command.
 func (*ReleasePermit) Kind() Kind { return KindReleasePermit }
 
-func (c *ReleasePermit) encode(w *writer) {
-	w.string(c.Bot)
-	w.shard(c.Shard)
-	w.uint(c.Epoch)
-	w.uint(uint64(c.Key))
-	w.uint(c.Ask)
-}
-
-func (c *ReleasePermit) decode(r *reader) {
-	c.Bot = r.string()
-	c.Shard = r.shard()
-	c.Epoch = r.uint()
-	c.Key = r.uint32()
-	c.Ask = r.uint()
+func (c *ReleasePermit) wire(x codec) {
+	x.string(&c.Bot)
+	x.shard(&c.Shard)
+	x.uint(&c.Epoch)
+	x.uint(&c.Key)
+	x.uint(&c.Ask)
 }
 
 func (c *ReleasePermit) apply(s *State) Result {

@@ -18,27 +18,13 @@ type Pin struct {
 // Kind implements Command.
 func (*Pin) Kind() Kind { return KindPin }
 
-func (c *Pin) encode(w *writer) {
-	w.string(c.Bot)
-	w.uint(c.Rev)
-	w.string(c.To)
-	w.byte(byte(c.Why))
-	w.uint(uint64(c.Layout))
-	w.uint(uint64(len(c.Shards)))
-	for _, index := range c.Shards {
-		w.uint(uint64(index))
-	}
-}
-
-func (c *Pin) decode(r *reader) {
-	c.Bot = r.string()
-	c.Rev = r.uint()
-	c.To = r.string()
-	c.Why = Why(r.byte())
-	c.Layout = r.uint32()
-	for range r.count(1) {
-		c.Shards = append(c.Shards, r.uint32())
-	}
+func (c *Pin) wire(x codec) {
+	x.string(&c.Bot)
+	x.uint(&c.Rev)
+	x.string(&c.To)
+	x.byte(&c.Why)
+	x.uint(&c.Layout)
+	x.uints(&c.Shards)
 }
 
 func (c *Pin) apply(s *State) Result {

@@ -33,18 +33,11 @@ type Presence struct {
 // Kind implements Command.
 func (*Presence) Kind() Kind { return KindPresence }
 
-func (c *Presence) encode(w *writer) {
-	w.string(c.Bot)
-	w.uint(c.Rev)
-	w.uint(uint64(c.Shard))
-	w.bytes(c.Raw)
-}
-
-func (c *Presence) decode(r *reader) {
-	c.Bot = r.string()
-	c.Rev = r.uint()
-	c.Shard = r.uint32()
-	c.Raw = r.bytes()
+func (c *Presence) wire(x codec) {
+	x.string(&c.Bot)
+	x.uint(&c.Rev)
+	x.uint(&c.Shard)
+	x.bytes(&c.Raw)
 }
 
 func (c *Presence) apply(s *State) Result {

@@ -17,18 +17,11 @@ type Reidentify struct {
 // Kind implements Command.
 func (*Reidentify) Kind() Kind { return KindReidentify }
 
-func (c *Reidentify) encode(w *writer) {
-	w.string(c.Bot)
-	w.shard(c.Shard)
-	w.uint(c.Epoch)
-	w.string(c.SID)
-}
-
-func (c *Reidentify) decode(r *reader) {
-	c.Bot = r.string()
-	c.Shard = r.shard()
-	c.Epoch = r.uint()
-	c.SID = r.string()
+func (c *Reidentify) wire(x codec) {
+	x.string(&c.Bot)
+	x.shard(&c.Shard)
+	x.uint(&c.Epoch)
+	x.string(&c.SID)
 }
 
 func (c *Reidentify) apply(s *State) Result {

@@ -80,16 +80,10 @@ type Release struct {
 	before   uint64
 }
 
-func (r *Release) encode(w *writer) {
-	r.ReleaseInfo.encode(w)
-	w.bool(r.unproven)
-	w.uint(r.before)
-}
-
-func (r *Release) decode(from *reader) {
-	r.ReleaseInfo.decode(from)
-	r.unproven = from.bool()
-	r.before = from.uint()
+func (r *Release) wire(x codec) {
+	r.ReleaseInfo.wire(x)
+	x.bool(&r.unproven)
+	x.uint(&r.before)
 }
 
 // Releases are the versions of a worker's code. The number 0 stands for the code in the nodes' own folders.
@@ -235,16 +229,10 @@ type Rollback struct {
 // Kind implements Command.
 func (*Rollback) Kind() Kind { return KindRollback }
 
-func (c *Rollback) encode(w *writer) {
-	w.string(c.Bot)
-	w.uint(c.Rev)
-	w.uint(c.Release)
-}
-
-func (c *Rollback) decode(r *reader) {
-	c.Bot = r.string()
-	c.Rev = r.uint()
-	c.Release = r.uint()
+func (c *Rollback) wire(x codec) {
+	x.string(&c.Bot)
+	x.uint(&c.Rev)
+	x.uint(&c.Release)
 }
 
 func (c *Rollback) apply(s *State) Result {
@@ -288,14 +276,9 @@ type EndTrial struct {
 // Kind implements Command.
 func (*EndTrial) Kind() Kind { return KindEndTrial }
 
-func (c *EndTrial) encode(w *writer) {
-	c.ConsumerRef.encode(w)
-	w.uint(c.ID)
-}
-
-func (c *EndTrial) decode(r *reader) {
-	c.ConsumerRef.decode(r)
-	c.ID = r.uint()
+func (c *EndTrial) wire(x codec) {
+	c.ConsumerRef.wire(x)
+	x.uint(&c.ID)
 }
 
 func (c *EndTrial) apply(s *State) Result {

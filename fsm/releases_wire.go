@@ -7,35 +7,19 @@ import "slices"
 
 func (info *ReleaseInfo) hasAdditions() bool { return len(info.Command) > 0 || info.Reinstall != 0 }
 
-func (info *ReleaseInfo) encodeAdditions(w *writer) {
-	w.strings(info.Command)
-	w.uint(info.Reinstall)
-}
-
-func (info *ReleaseInfo) decodeAdditions(r *reader) {
-	info.Command = r.strings()
-	info.Reinstall = r.uint()
+func (info *ReleaseInfo) wireAdditions(x codec) {
+	x.strings(&info.Command)
+	x.uint(&info.Reinstall)
 }
 
 // additionsMark precedes the additions in WriteFiles. It isn't migrateMark, and no WaitLimit that follows in its place
 // begins with this byte, which would stand for -2.
 const additionsMark = 3
 
-func (c *WriteFiles) encodeAdditions(w *writer) {
-	if c.Release.hasAdditions() {
-		w.byte(additionsMark)
-		c.Release.encodeAdditions(w)
-	}
-}
-
-func (c *WriteFiles) decodeAdditions(r *reader) {
-	if len(r.b) == 0 || r.b[0] != additionsMark {
-		return
-	}
-	r.byte()
-	c.Release.decodeAdditions(r)
-	if !c.Release.hasAdditions() {
-		r.fail("a release announces a command or a reinstall, and has neither")
+func (c *WriteFiles) wireAdditions(x codec) {
+	if x.hasMarked(additionsMark, c.Release.hasAdditions()) {
+		c.Release.wireAdditions(x)
+		x.require(c.Release.hasAdditions(), "a release announces a command or a reinstall, and has neither")
 	}
 }
 
@@ -45,18 +29,10 @@ func (s *State) anyReleaseAdditions() bool {
 	})
 }
 
-func (s *State) encodeReleaseAdditions(w *writer) {
+func (s *State) wireReleaseAdditions(x codec) {
 	for _, b := range sortedValues(s.bots) {
 		for i := range b.Releases.all {
-			b.Releases.all[i].encodeAdditions(w)
-		}
-	}
-}
-
-func (s *State) decodeReleaseAdditions(r *reader) {
-	for _, b := range sortedValues(s.bots) {
-		for i := range b.Releases.all {
-			b.Releases.all[i].decodeAdditions(r)
+			b.Releases.all[i].wireAdditions(x)
 		}
 	}
 }

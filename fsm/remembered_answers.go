@@ -209,48 +209,39 @@ func (a *storedAnswer) weight() int64 { return int64(len(a.Body) + answerOverhea
 func (a *storedAnswer) digest() Digest {
 	w := writer{b: make([]byte, 0, len(a.Body)+128)}
 	w.byte('a')
-	a.encode(&w)
+	a.wire(writing(&w))
 	return w.hash()
 }
 
-func (a *storedAnswer) encode(w *writer) {
-	a.Answer.encode(w)
-	w.uint(a.pos)
-	w.int(a.expires)
+func (a *storedAnswer) wire(x codec) {
+	a.Answer.wire(x)
+	x.uint(&a.pos)
+	x.int(&a.expires)
 }
 
-func (a *Answer) encode(w *writer) {
-	w.string(a.Name)
-	w.int(int64(a.Status))
-	w.bytes(a.Body)
-	w.string(a.Object)
-	w.uint(a.Request)
-	w.bool(a.Deleted)
+func (a *Answer) wire(x codec) {
+	x.string(&a.Name)
+	x.int(&a.Status)
+	x.bytes(&a.Body)
+	x.string(&a.Object)
+	x.uint(&a.Request)
+	x.bool(&a.Deleted)
 }
 
-func decodeAnswer(r *reader) Answer {
-	return Answer{
-		Name: r.string(), Status: int(r.int()), Body: r.bytes(), Object: r.string(), Request: r.uint(),
-		Deleted: r.bool(),
-	}
-}
-
-// encodeItem writes the answer for a snapshot, as an item of the key-value store with an empty key. An older version
+// asItem returns the answer for a snapshot, as an item of the key-value store with an empty key. An older version
 // can read such a snapshot to its end, and then reports that it is too old for the snapshot's rules. If answers had a
 // section of their own, the older version would report damage instead.
-func (a *storedAnswer) encodeItem(w *writer, bot string) {
+func (a *storedAnswer) asItem(bot string) *savedItem {
 	var value writer
-	a.encode(&value)
-	w.string(bot)
-	w.string("")
-	w.uint(0)
-	w.bytes(value.b)
-	w.int(0)
+	a.wire(writing(&value))
+	return &savedItem{bot: bot, KVItem: KVItem{Value: value.b}}
 }
 
 // loadAnswer restores an answer from the value of such an item.
 func (b *Bot) loadAnswer(value []byte) error {
 	r := &reader{b: value}
-	b.answers.put(storedAnswer{Answer: decodeAnswer(r), pos: r.uint(), expires: r.int()})
+	var a storedAnswer
+	a.wire(reading(r))
+	b.answers.put(a)
 	return r.end()
 }

@@ -22,25 +22,14 @@ type RememberAnswers struct {
 // Kind implements Command.
 func (*RememberAnswers) Kind() Kind { return KindRememberAnswers }
 
-func (c *RememberAnswers) encode(w *writer) {
-	w.string(c.Bot)
-	w.uint(c.Pos)
-	w.int(c.Now)
-	w.uint(uint64(len(c.Answers)))
-	for i := range c.Answers {
-		c.Answers[i].encode(w)
+func (c *RememberAnswers) wire(x codec) {
+	x.string(&c.Bot)
+	x.uint(&c.Pos)
+	x.int(&c.Now)
+	for a := range x.list(&c.Answers, 6) {
+		a.wire(x)
 	}
-	w.string(c.Deleted)
-}
-
-func (c *RememberAnswers) decode(r *reader) {
-	c.Bot = r.string()
-	c.Pos = r.uint()
-	c.Now = r.int()
-	for range r.count(6) {
-		c.Answers = append(c.Answers, decodeAnswer(r))
-	}
-	c.Deleted = r.string()
+	x.string(&c.Deleted)
 }
 
 func (c *RememberAnswers) apply(s *State) Result {

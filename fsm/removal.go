@@ -14,14 +14,9 @@ type RemoveBot struct {
 // Kind implements Command.
 func (*RemoveBot) Kind() Kind { return KindRemoveBot }
 
-func (c *RemoveBot) encode(w *writer) {
-	w.string(c.Bot)
-	w.uint(c.Rev)
-}
-
-func (c *RemoveBot) decode(r *reader) {
-	c.Bot = r.string()
-	c.Rev = r.uint()
+func (c *RemoveBot) wire(x codec) {
+	x.string(&c.Bot)
+	x.uint(&c.Rev)
 }
 
 func (c *RemoveBot) apply(s *State) Result {
@@ -114,42 +109,19 @@ func (s *State) readded() (out []*Bot) {
 
 func (s *State) anyRemoval() bool { return len(s.removed) > 0 || len(s.readded()) > 0 }
 
-func (s *State) encodeRemovals(w *writer) {
-	w.uint(uint64(len(s.removed)))
-	for _, b := range sortedValues(s.removed) {
-		b.encodeMetadata(w)
-		w.uint(b.firstEpoch)
-		w.uint(b.SuccessionRev)
-		w.uint(b.clients.ended)
-	}
-	readded := s.readded()
-	w.uint(uint64(len(readded)))
-	for _, b := range readded {
-		w.string(b.Name)
-		w.uint(b.firstEpoch)
-	}
-}
-
-func (s *State) decodeRemovals(r *reader) {
-	// The encoding of a removed bot takes at least 24 bytes.
-	for range r.count(24) {
-		b := newBot(r.string())
-		b.decodeMetadata(r)
-		b.firstEpoch = r.uint()
-		b.SuccessionRev = r.uint()
-		b.clients.ended = r.uint()
-		if s.bots[b.Name] != nil {
-			r.fail("bot is listed as both active and removed")
-			return
+func (s *State) wireRemovals(x codec) {
+	for b := range x.counted(sortedValues(s.removed), 24) {
+		if x.isReading() {
+			b = newBot("")
 		}
-		s.removed[b.Name] = b
+		b.wireMetadata(x)
+		x.uint(&b.firstEpoch)
+		x.uint(&b.SuccessionRev)
+		x.uint(&b.clients.ended)
+		x.require(s.bots[b.Name] == nil, "bot is listed as both active and removed")
+		x.put(s.removed, b.Name, b)
 	}
-	for range r.count(2) {
-		b := s.bots[r.string()]
-		if b == nil {
-			r.fail("saved shard ownership data refers to an unknown bot")
-			return
-		}
-		b.firstEpoch = r.uint()
+	for b := range x.bots(s, x.counted(s.readded(), 2), "saved shard ownership data refers to an unknown bot") {
+		x.uint(&b.firstEpoch)
 	}
 }

@@ -67,7 +67,7 @@ func TestRemovedBotLeavesOnlyCounters(t *testing.T) {
 		t.Errorf("handlers or the proxy weren't told: %s", d)
 	}
 	var w writer
-	b.state.encodeMetadata(&w)
+	b.state.wireMetadata(writing(&w))
 	for _, text := range []string{"sealed token", "wss://a", "idle", string(webKey.Hash[:])} {
 		if bytes.Contains(w.b, []byte(text)) {
 			t.Errorf("%q is still in the state", text)
@@ -75,7 +75,7 @@ func TestRemovedBotLeavesOnlyCounters(t *testing.T) {
 	}
 	var lines formats.Lines
 	w = writer{}
-	b.state.encodeRemovals(&w)
+	b.state.wireRemovals(writing(&w))
 	lines.Add("removed bot", w.b)
 	golden(t, "removals.txt", lines.String())
 

@@ -36,33 +36,19 @@ type Correction struct {
 // Kind implements Command.
 func (*Repair) Kind() Kind { return KindRepair }
 
-func (c *Repair) encode(w *writer) {
-	w.string(c.Bot)
-	w.shard(c.Shard)
-	w.uint(c.Epoch)
-	w.uint(c.Session)
-	w.int(c.C)
-	w.int(c.At)
-	w.uint(uint64(len(c.Guilds)))
-	for _, g := range c.Guilds {
-		w.string(g.Type)
-		w.uint(uint64(g.Guild))
-		w.bytes(g.Raw)
+func (c *Repair) wire(x codec) {
+	x.string(&c.Bot)
+	x.shard(&c.Shard)
+	x.uint(&c.Epoch)
+	x.uint(&c.Session)
+	x.int(&c.C)
+	x.int(&c.At)
+	for g := range x.list(&c.Guilds, 3) {
+		x.string(&g.Type)
+		x.uint(&g.Guild)
+		x.bytes(&g.Raw)
 	}
-	w.bool(c.IsLast)
-}
-
-func (c *Repair) decode(r *reader) {
-	c.Bot = r.string()
-	c.Shard = r.shard()
-	c.Epoch = r.uint()
-	c.Session = r.uint()
-	c.C = r.int()
-	c.At = r.int()
-	for range r.count(3) {
-		c.Guilds = append(c.Guilds, Correction{Type: r.string(), Guild: snowflake(r), Raw: r.bytes()})
-	}
-	c.IsLast = r.bool()
+	x.bool(&c.IsLast)
 }
 
 func (c *Repair) apply(s *State) Result {
@@ -127,21 +113,12 @@ type MemberCount struct {
 // Kind implements Command.
 func (*CountMembers) Kind() Kind { return KindCountMembers }
 
-func (c *CountMembers) encode(w *writer) {
-	w.string(c.Bot)
-	w.int(c.At)
-	w.uint(uint64(len(c.Guilds)))
-	for _, g := range c.Guilds {
-		w.uint(uint64(g.Guild))
-		w.int(g.Members)
-	}
-}
-
-func (c *CountMembers) decode(r *reader) {
-	c.Bot = r.string()
-	c.At = r.int()
-	for range r.count(2) {
-		c.Guilds = append(c.Guilds, MemberCount{Guild: snowflake(r), Members: r.int()})
+func (c *CountMembers) wire(x codec) {
+	x.string(&c.Bot)
+	x.int(&c.At)
+	for g := range x.list(&c.Guilds, 2) {
+		x.uint(&g.Guild)
+		x.int(&g.Members)
 	}
 }
 

@@ -45,26 +45,18 @@ type Result struct {
 
 func refused(msg string) Result { return Result{Code: Refused, Msg: msg} }
 
-func (r Result) encode(w *writer) {
-	w.byte(byte(r.Code))
-	w.int(r.C)
-	w.uint(r.Epoch)
-	w.uint(r.Version)
-	w.string(r.Msg)
-}
-
-func (r *Result) decode(rd *reader) {
-	r.Code = Code(rd.byte())
-	r.C = rd.int()
-	r.Epoch = rd.uint()
-	r.Version = rd.uint()
-	r.Msg = rd.string()
+func (r *Result) wire(x codec) {
+	x.byte(&r.Code)
+	x.int(&r.C)
+	x.uint(&r.Epoch)
+	x.uint(&r.Version)
+	x.string(&r.Msg)
 }
 
 // EncodeResult returns the bytes that carry r between nodes.
 func EncodeResult(r Result) []byte {
 	var w writer
-	r.encode(&w)
+	r.wire(writing(&w))
 	return w.b
 }
 
@@ -72,7 +64,7 @@ func EncodeResult(r Result) []byte {
 func DecodeResult(b []byte) (Result, error) {
 	var r Result
 	rd := reader{b: b}
-	r.decode(&rd)
+	r.wire(reading(&rd))
 	return r, rd.end()
 }
 

@@ -296,8 +296,7 @@ type Rules struct{ N uint64 }
 // Kind implements Command.
 func (*Rules) Kind() Kind { return KindRules }
 
-func (c *Rules) encode(w *writer) { w.uint(c.N) }
-func (c *Rules) decode(r *reader) { c.N = r.uint() }
+func (c *Rules) wire(x codec) { x.uint(&c.N) }
 
 func (c *Rules) apply(s *State) Result {
 	if c.N < s.Rules {

@@ -131,25 +131,15 @@ func (l ShardList) String() string {
 	return strings.Join(ranges, ",")
 }
 
-func (l *ShardList) encode(w *writer) {
-	w.int(int64(l.Total))
-	w.uint(uint64(len(l.IDs)))
-	for _, id := range l.IDs {
-		w.int(int64(id))
+func (l *ShardList) wire(x codec) {
+	x.int(&l.Total)
+	for id := range x.list(&l.IDs, 1) {
+		x.int(id)
 	}
-}
-
-func (l *ShardList) decode(r *reader) {
-	l.Total = int(r.int())
 	isAscending := true
-	for i := range r.count(1) {
-		l.IDs = append(l.IDs, int(r.int()))
-		if i > 0 && l.IDs[i] <= l.IDs[i-1] {
-			isAscending = false
-		}
+	for i := 1; i < len(l.IDs); i++ {
+		isAscending = isAscending && l.IDs[i-1] < l.IDs[i]
 	}
 	isZero := l.IsZero() && l.IDs == nil
-	if !isZero && (!isAscending || !l.isValid()) {
-		r.fail("invalid list of shards")
-	}
+	x.require(isZero || isAscending && l.isValid(), "invalid list of shards")
 }

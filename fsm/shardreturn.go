@@ -51,18 +51,11 @@ type ReturnShard struct {
 // Kind implements Command.
 func (*ReturnShard) Kind() Kind { return KindReturnShard }
 
-func (c *ReturnShard) encode(w *writer) {
-	w.string(c.Bot)
-	w.shard(c.Shard)
-	w.uint(c.Epoch)
-	w.ref(c.To)
-}
-
-func (c *ReturnShard) decode(r *reader) {
-	c.Bot = r.string()
-	c.Shard = r.shard()
-	c.Epoch = r.uint()
-	c.To = r.ref()
+func (c *ReturnShard) wire(x codec) {
+	x.string(&c.Bot)
+	x.shard(&c.Shard)
+	x.uint(&c.Epoch)
+	x.ref(&c.To)
 }
 
 func (c *ReturnShard) apply(s *State) Result {
@@ -96,22 +89,12 @@ func (s *State) anyResumeFacts() bool {
 	})
 }
 
-func (s *State) encodeResumeFacts(w *writer) {
+func (s *State) wireResumeFacts(x codec) {
 	for _, b := range sortedValues(s.bots) {
-		w.uint(b.RefusedMoves.Count)
-		w.string(b.RefusedMoves.At)
+		x.uint(&b.RefusedMoves.Count)
+		x.string(&b.RefusedMoves.At)
 		for _, sh := range b.sortedShards() {
-			w.string(sh.WorkedAt)
-		}
-	}
-}
-
-func (s *State) decodeResumeFacts(r *reader) {
-	for _, b := range sortedValues(s.bots) {
-		b.RefusedMoves.Count = r.uint()
-		b.RefusedMoves.At = r.string()
-		for _, sh := range b.sortedShards() {
-			sh.WorkedAt = r.string()
+			x.string(&sh.WorkedAt)
 		}
 	}
 }

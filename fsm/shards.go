@@ -35,29 +35,16 @@ type Grant struct {
 // Kind implements Command.
 func (*Grant) Kind() Kind { return KindGrant }
 
-func (c *Grant) encode(w *writer) {
-	w.string(c.Bot)
-	w.shard(c.Shard)
-	w.uint(c.Epoch)
-	w.ref(c.To)
-	w.bool(c.Adopt)
-	w.byte(byte(c.Why))
-	w.ref(c.From)
-	if c.PinsSeen > 0 {
-		w.uint(c.PinsSeen)
-	}
-}
-
-func (c *Grant) decode(r *reader) {
-	c.Bot = r.string()
-	c.Shard = r.shard()
-	c.Epoch = r.uint()
-	c.To = r.ref()
-	c.Adopt = r.bool()
-	c.Why = Why(r.byte())
-	c.From = r.ref()
-	if len(r.b) > 0 {
-		c.PinsSeen = r.uint()
+func (c *Grant) wire(x codec) {
+	x.string(&c.Bot)
+	x.shard(&c.Shard)
+	x.uint(&c.Epoch)
+	x.ref(&c.To)
+	x.bool(&c.Adopt)
+	x.byte(&c.Why)
+	x.ref(&c.From)
+	if x.hasMore(c.PinsSeen > 0) {
+		x.uint(&c.PinsSeen)
 	}
 }
 
@@ -126,30 +113,17 @@ type Ready struct {
 // Kind implements Command.
 func (*Ready) Kind() Kind { return KindReady }
 
-func (c *Ready) encode(w *writer) {
-	w.string(c.Bot)
-	w.shard(c.Shard)
-	w.uint(c.Epoch)
-	w.string(c.SID)
-	w.string(c.URL)
-	w.int(c.S)
-	w.int(c.At)
-	w.bytes(c.Raw)
-	w.uint(c.After)
-	w.uint(c.Intents)
-}
-
-func (c *Ready) decode(r *reader) {
-	c.Bot = r.string()
-	c.Shard = r.shard()
-	c.Epoch = r.uint()
-	c.SID = r.string()
-	c.URL = r.string()
-	c.S = r.int()
-	c.At = r.int()
-	c.Raw = r.bytes()
-	c.After = r.uint()
-	c.Intents = r.uint()
+func (c *Ready) wire(x codec) {
+	x.string(&c.Bot)
+	x.shard(&c.Shard)
+	x.uint(&c.Epoch)
+	x.string(&c.SID)
+	x.string(&c.URL)
+	x.int(&c.S)
+	x.int(&c.At)
+	x.bytes(&c.Raw)
+	x.uint(&c.After)
+	x.uint(&c.Intents)
 }
 
 func (c *Ready) apply(s *State) Result {
@@ -231,25 +205,14 @@ type Lost struct {
 // Kind implements Command.
 func (*Lost) Kind() Kind { return KindLost }
 
-func (c *Lost) encode(w *writer) {
-	w.string(c.Bot)
-	w.shard(c.Shard)
-	w.uint(c.Epoch)
-	w.string(c.SID)
-	if c.Session > 0 {
-		w.uint(c.Session)
-		w.bool(c.Planned)
-	}
-}
-
-func (c *Lost) decode(r *reader) {
-	c.Bot = r.string()
-	c.Shard = r.shard()
-	c.Epoch = r.uint()
-	c.SID = r.string()
-	if len(r.b) > 0 {
-		c.Session = r.uint()
-		c.Planned = r.bool()
+func (c *Lost) wire(x codec) {
+	x.string(&c.Bot)
+	x.shard(&c.Shard)
+	x.uint(&c.Epoch)
+	x.string(&c.SID)
+	if x.hasMore(c.Session > 0) {
+		x.uint(&c.Session)
+		x.bool(&c.Planned)
 	}
 }
 

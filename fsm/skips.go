@@ -6,43 +6,30 @@ import "slices"
 // has the program, so it runs the handlers' filters. An event that no filter passes then causes no
 // further work.
 
-// encodeSkips writes the Skips of a batch: each distinct set once, then the number of each event's
-// set. It writes nothing if no event has any.
-func encodeSkips(w *writer, evs []Event) {
+// wireSkips stores the Skips of a batch: each distinct set once, then the number of each event's set. All of that is
+// left out if no event has any.
+func wireSkips(x codec, evs []Event) {
 	var sets [][]string
-	index := func(skips []string) int {
-		return slices.IndexFunc(sets, func(s []string) bool { return slices.Equal(s, skips) })
-	}
 	for i := range evs {
-		if s := evs[i].Skips; len(s) > 0 && index(s) < 0 {
-			sets = append(sets, s)
+		if skips := evs[i].Skips; len(skips) > 0 && indexOfSet(sets, skips) < 0 {
+			sets = append(sets, skips)
 		}
 	}
-	if len(sets) == 0 {
+	if !x.hasMore(len(sets) > 0) {
 		return
 	}
-	w.uint(uint64(len(sets)))
-	for _, s := range sets {
-		w.strings(s)
+	for set := range x.list(&sets, 1) {
+		x.strings(set)
 	}
+	sets = slices.Insert(sets, 0, nil) // the number 0 stands for no skips
 	for i := range evs {
-		w.uint(uint64(index(evs[i].Skips) + 1))
+		x.oneOf(&evs[i].Skips, sets, indexOfSet,
+			"an event refers to a list of skipped handlers that is missing from the Raft command")
 	}
 }
 
-func decodeSkips(r *reader, evs []Event) {
-	sets := make([][]string, 1, 2)
-	for range r.count(1) {
-		sets = append(sets, r.strings())
-	}
-	for i := range evs {
-		n := r.uint()
-		if n >= uint64(len(sets)) {
-			r.fail("an event refers to a list of skipped handlers that is missing from the Raft command")
-			return
-		}
-		evs[i].Skips = sets[n]
-	}
+func indexOfSet(sets [][]string, wanted []string) int {
+	return slices.IndexFunc(sets, func(set []string) bool { return slices.Equal(set, wanted) })
 }
 
 // handlersFor returns an event's handlers: those for its type in the owner's program, except for those

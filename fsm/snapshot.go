@@ -46,6 +46,20 @@ const (
 	streamChunk = 1 << 20
 )
 
+// savedItem is an item of a bot's key-value store in a snapshot.
+type savedItem struct {
+	bot, key string
+	KVItem
+}
+
+func (item *savedItem) wire(x codec) {
+	x.string(&item.bot)
+	x.string(&item.key)
+	x.uint(&item.Version)
+	x.bytes(&item.Value)
+	x.int(&item.Expires)
+}
+
 // Capture is a state at one moment. It shares memory with the live state, which copies on write.
 type Capture struct {
 	format     byte
@@ -81,7 +95,7 @@ type botCapture struct {
 // by reference.
 func (s *State) capture(index uint64) *Capture {
 	var w writer
-	s.encodeMetadata(&w)
+	s.wireMetadata(writing(&w))
 	c := &Capture{index: index, generation: s.Generation, digest: s.Digest(), counts: s.Counts(), metadata: w.b}
 	c.format = formatJSON
 	c.rules = s.Rules

@@ -17,7 +17,8 @@ type entryLoader struct {
 // load puts an entry where its section says.
 func (l *entryLoader) load(s *State, section byte, r *reader) error {
 	r.names = l.names
-	e := decodeEntry(r)
+	e := new(Entry)
+	e.wire(reading(r))
 	b, sh, _ := s.shard(e.Bot, e.Shard)
 	if sh == nil || r.err != nil {
 		r.fail("a saved event refers to an unknown shard")
@@ -59,55 +60,30 @@ func (l *entryLoader) own(e, same *Entry) {
 	e.Before = bytes.Clone(e.Before)
 }
 
-func (e *Entry) encode(w *writer) {
-	w.string(e.Bot)
-	w.uint(e.Pos)
-	w.shard(e.Shard)
-	w.string(e.SID)
-	w.int(e.S)
-	w.string(e.Type)
-	w.uint(uint64(e.Guild))
-	w.uint(uint64(e.Lane))
-	w.int(e.At)
-	w.bytes(e.Raw)
-	w.bytes(e.Before)
-	w.strings(e.Handlers)
-	w.ref(e.Runner)
-	w.uint(uint64(e.Attempts))
-	w.uint(uint64(e.Deaths))
-	w.byte(e.flags())
-	w.byte(byte(e.Why))
-	w.uint(uint64(e.Retries))
-}
-
-func decodeEntry(r *reader) *Entry {
-	e := new(Entry)
-	e.Bot = r.string()
-	e.Pos = r.uint()
-	e.Shard = r.shard()
-	e.SID = r.string()
-	e.S = r.int()
-	e.Type = r.string()
-	e.Guild = snowflake(r)
-	e.Lane = snowflake(r)
-	e.At = r.int()
-	e.Raw = r.bytes()
-	e.Before = r.bytes()
-	if len(e.Before) == 0 {
-		e.Before = nil
+func (e *Entry) wire(x codec) {
+	x.string(&e.Bot)
+	x.uint(&e.Pos)
+	x.shard(&e.Shard)
+	x.string(&e.SID)
+	x.int(&e.S)
+	x.string(&e.Type)
+	x.uint(&e.Guild)
+	x.uint(&e.Lane)
+	x.int(&e.At)
+	x.bytes(&e.Raw)
+	x.bytesOrNil(&e.Before)
+	x.strings(&e.Handlers)
+	x.ref(&e.Runner)
+	x.uint(&e.Attempts)
+	x.uint(&e.Deaths)
+	flags := e.flags()
+	x.byte(&flags)
+	if x.isReading() {
+		e.Alone = flags&flagAlone != 0
+		e.GivenUp = flags&flagGivenUp != 0
+		e.Join = Join((flags &^ flagGivenUp) >> 1)
+		x.require(e.Join <= JoinNew, "a saved event has unknown flags")
 	}
-	e.Handlers = r.strings()
-	e.Runner = r.ref()
-	e.Attempts = r.uint32()
-	e.Deaths = r.uint32()
-	flags := r.byte()
-	e.Alone = flags&flagAlone != 0
-	e.GivenUp = flags&flagGivenUp != 0
-	e.Join = Join((flags &^ flagGivenUp) >> 1)
-	if e.Join > JoinNew {
-		r.fail("a saved event has unknown flags")
-	}
-	e.Why = Why(r.byte())
-	e.Retries = r.uint32()
-	return e
+	x.byte(&e.Why)
+	x.uint(&e.Retries)
 }

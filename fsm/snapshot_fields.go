@@ -12,43 +12,37 @@ var addedFields = [...]savedField{
 		rules:   rulesRepair,
 		holders: (*State).allShards,
 		field:   func(sh *Shard) *bool { return &sh.AwaitsRepair },
-		write:   (*writer).bool,
-		read:    (*reader).bool,
+		wire:    codec.bool,
 	},
 	1: addedField[Node, bool]{
 		rules:   RulesOutdated,
 		holders: func(s *State) []*Node { return sortedValues(s.nodes) },
 		field:   func(n *Node) *bool { return &n.Outdated },
-		write:   (*writer).bool,
-		read:    (*reader).bool,
+		wire:    codec.bool,
 	},
 	2: addedField[Node, bool]{
 		rules:   rulesSlowDisk,
 		holders: func(s *State) []*Node { return sortedValues(s.nodes) },
 		field:   func(n *Node) *bool { return &n.HasSlowDisk },
-		write:   (*writer).bool,
-		read:    (*reader).bool,
+		wire:    codec.bool,
 	},
 	3: addedField[Copy, bool]{
 		rules:   rulesLoading,
 		holders: (*State).allCopies,
 		field:   func(cp *Copy) *bool { return &cp.IsLoading },
-		write:   (*writer).bool,
-		read:    (*reader).bool,
+		wire:    codec.bool,
 	},
 	4: addedField[Copy, bool]{
 		rules:   rulesDrainsOn,
 		holders: (*State).allCopies,
 		field:   func(cp *Copy) *bool { return &cp.IsDrained },
-		write:   (*writer).bool,
-		read:    (*reader).bool,
+		wire:    codec.bool,
 	},
 	5: addedField[Bot, bool]{
 		rules:   rulesOldPermits,
 		holders: (*State).botsAndRemoved,
 		field:   func(b *Bot) *bool { return &b.HasForgottenPermit },
-		write:   (*writer).bool,
-		read:    (*reader).bool,
+		wire:    codec.bool,
 	},
 }
 
@@ -71,8 +65,7 @@ type addedField[Holder, Value any] struct {
 	// order. They must be part of the metadata, since journals, stores and caches are read later.
 	holders func(*State) []*Holder
 	field   func(*Holder) *Value
-	write   func(*writer, Value)
-	read    func(*reader) Value
+	wire    func(codec, *Value)
 }
 
 func (f addedField[Holder, Value]) encode(s *State) []byte {
@@ -81,10 +74,10 @@ func (f addedField[Holder, Value]) encode(s *State) []byte {
 	}
 	// Values are compared by their bytes, because an empty list must count as zero whether or not it is nil.
 	var zero, value, all writer
-	f.write(&zero, *new(Value))
+	f.wire(writing(&zero), new(Value))
 	for index, holder := range f.holders(s) {
 		value.b = value.b[:0]
-		f.write(&value, *f.field(holder))
+		f.wire(writing(&value), f.field(holder))
 		if !bytes.Equal(value.b, zero.b) {
 			all.uint(uint64(index))
 			all.bytes(value.b)
@@ -101,7 +94,7 @@ func (f addedField[Holder, Value]) decode(s *State, r *reader) {
 			r.fail("a saved field belongs to something that isn't in the snapshot")
 			return
 		}
-		r.within(func(value *reader) { *f.field(holders[index]) = f.read(value) })
+		r.within(func(x codec) { f.wire(x, f.field(holders[index])) })
 	}
 }
 
@@ -122,7 +115,7 @@ func (s *State) decodeAddedFields(r *reader) {
 		number := r.uint()
 		switch {
 		case number < uint64(len(addedFields)):
-			r.within(func(values *reader) { addedFields[number].decode(s, values) })
+			r.within(func(values codec) { addedFields[number].decode(s, values.r) })
 		case s.Rules > KnownRules:
 			_ = r.bytes() // ReadSnapshot goes on to the end, and then reports the newer rules
 		default:

@@ -82,7 +82,7 @@ func TestAnEmptyListIsNotSaved(t *testing.T) {
 	f := addedField[[]string, []string]{
 		holders: func(*State) []*[]string { return []*[]string{&list} },
 		field:   func(holder *[]string) *[]string { return holder },
-		write:   (*writer).strings,
+		wire:    codec.strings,
 	}
 	if saved := f.encode(NewState()); len(saved) > 0 {
 		t.Errorf("saved as %x", saved)

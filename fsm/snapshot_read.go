@@ -53,10 +53,10 @@ func readSnapshot(from io.Reader, room func(unpacked int64) error, had func(*Ent
 	if l.s.Rules > KnownRules {
 		return nil, 0, &NewerRulesError{Rules: l.s.Rules}
 	}
-	if l.s.Digest() != l.digest {
+	if l.s.Digest() != l.point.Digest {
 		return nil, 0, fmt.Errorf("%w: the restored state doesn't match the snapshot's checksum", ErrMalformed)
 	}
-	return l.s, l.index, nil
+	return l.s, l.point.Index, nil
 }
 
 // roomEvery is how many bytes are unpacked between two calls of room.
@@ -111,8 +111,7 @@ type loader struct {
 	sectionReader
 	meter   *meter
 	s       *State
-	index   uint64
-	digest  Digest
+	point   HashPoint // the index and the digest that the head names
 	entries entryLoader
 	begun   bool // the head was read
 	over    bool // the end was read
@@ -157,14 +156,12 @@ func (l *loader) section(id byte, sum []byte) {
 func (l *loader) head() {
 	head := &reader{b: l.chunk()}
 	body := &reader{b: l.chunk()}
-	l.index = head.uint()
-	l.digest.Hi = head.uint()
-	l.digest.Lo = head.uint()
+	l.point.wire(reading(head))
 	if head.end() != nil || l.chunk() != nil {
 		l.fail("invalid snapshot header")
 		return
 	}
-	l.s.decodeMetadata(body)
+	l.s.wireMetadata(reading(body))
 	if err := body.end(); err != nil && l.err == nil {
 		l.err = err
 	}
@@ -207,16 +204,16 @@ func (l *loader) end(sum []byte) {
 // loadItem restores an item of a bot's key-value store from a snapshot. An item with an empty key holds a remembered
 // answer.
 func (s *State) loadItem(r *reader) error {
-	b := s.bots[r.string()]
+	var item savedItem
+	item.wire(reading(r))
+	b := s.bots[item.bot]
 	if b == nil {
 		r.fail("stored key refers to an unknown bot")
 		return r.err
 	}
-	key := r.string()
-	item := KVItem{Version: r.uint(), Value: r.bytes(), Expires: r.int()}
-	if key == "" {
+	if item.key == "" {
 		return b.loadAnswer(item.Value)
 	}
-	b.kv.put(key, item)
+	b.kv.put(item.key, item.KVItem)
 	return nil
 }

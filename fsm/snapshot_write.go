@@ -39,9 +39,8 @@ func (c *Capture) WriteTo(to io.Writer) (int64, error) {
 
 func (c *Capture) writeHead(w *sectionWriter) {
 	var head writer
-	head.uint(c.index)
-	head.uint(c.digest.Hi)
-	head.uint(c.digest.Lo)
+	point := HashPoint{Index: c.index, Digest: c.digest}
+	point.wire(writing(&head))
 	w.section(sectionHead)
 	w.chunk(head.b)
 	w.chunk(c.metadata)
@@ -56,32 +55,27 @@ func (b *botCapture) write(w *sectionWriter, format byte) {
 	w.entries(sectionRetained, b.retained)
 	w.section(sectionDead)
 	b.dead.Scan(func(_ uint64, d *DeadLetter) bool {
-		return w.item(func(e *writer) {
-			d.Entry.encode(e)
-			e.string(d.Err)
+		return w.item(func(x codec) {
+			d.Entry.wire(x)
+			x.string(&d.Err)
 		})
 	})
 	w.end()
 	w.section(sectionKV)
 	b.items.Scan(func(key string, item KVItem) bool {
-		return w.item(func(e *writer) {
-			e.string(b.name)
-			e.string(key)
-			e.uint(item.Version)
-			e.bytes(item.Value)
-			e.int(item.Expires)
-		})
+		saved := savedItem{bot: b.name, key: key, KVItem: item}
+		return w.item(saved.wire)
 	})
 	b.answers.Scan(func(_ string, a storedAnswer) bool {
-		return w.item(func(e *writer) { a.encodeItem(e, b.name) })
+		return w.item(a.asItem(b.name).wire)
 	})
 	w.end()
 	if b.interactions.Len() > 0 {
 		w.section(sectionInteractions)
 		b.interactions.Scan(func(_ uint64, n storedInteraction) bool {
-			return w.item(func(e *writer) {
-				e.string(b.name)
-				n.encode(e)
+			return w.item(func(x codec) {
+				x.string(&b.name)
+				n.wire(x)
 			})
 		})
 		w.end()
@@ -142,16 +136,16 @@ func (w *sectionWriter) chunk(b []byte) bool {
 	return w.err == nil
 }
 
-// item writes a chunk that encode makes.
-func (w *sectionWriter) item(encode func(*writer)) bool {
+// item writes a chunk with the fields that wire lists.
+func (w *sectionWriter) item(wire func(codec)) bool {
 	w.buf.b = w.buf.b[:0]
-	encode(&w.buf)
+	wire(writing(&w.buf))
 	return w.chunk(w.buf.b)
 }
 
 func (w *sectionWriter) entries(id byte, tree pendingTree) {
 	w.section(id)
-	tree.Scan(func(_ uint64, e *Entry) bool { return w.item(e.encode) })
+	tree.Scan(func(_ uint64, e *Entry) bool { return w.item(e.wire) })
 	w.end()
 }
 

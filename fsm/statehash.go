@@ -25,19 +25,12 @@ type StateHash struct{ HashPoint }
 // Kind implements Command.
 func (*StateHash) Kind() Kind { return KindStateHash }
 
-func (c *StateHash) encode(w *writer) { c.HashPoint.encode(w) }
-func (c *StateHash) decode(r *reader) { c.HashPoint.decode(r) }
+func (c *StateHash) wire(x codec) { c.HashPoint.wire(x) }
 
-func (h *HashPoint) encode(w *writer) {
-	w.uint(h.Index)
-	w.uint(h.Digest.Hi)
-	w.uint(h.Digest.Lo)
-}
-
-func (h *HashPoint) decode(r *reader) {
-	h.Index = r.uint()
-	h.Digest.Hi = r.uint()
-	h.Digest.Lo = r.uint()
+func (h *HashPoint) wire(x codec) {
+	x.uint(&h.Index)
+	x.uint(&h.Digest.Hi)
+	x.uint(&h.Digest.Lo)
 }
 
 func (c *StateHash) apply(s *State) Result {

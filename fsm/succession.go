@@ -21,25 +21,12 @@ type Succession struct {
 // Kind implements Command.
 func (*Succession) Kind() Kind { return KindSuccession }
 
-func (c *Succession) encode(w *writer) {
-	w.string(c.Bot)
-	w.uint(c.Rev)
-	w.uint(uint64(c.Total))
-	w.uint(uint64(len(c.Shards)))
-	for _, index := range c.Shards {
-		w.uint(uint64(index))
-	}
-	w.bool(c.On)
-}
-
-func (c *Succession) decode(r *reader) {
-	c.Bot = r.string()
-	c.Rev = r.uint()
-	c.Total = r.uint32()
-	for range r.count(1) {
-		c.Shards = append(c.Shards, r.uint32())
-	}
-	c.On = r.bool()
+func (c *Succession) wire(x codec) {
+	x.string(&c.Bot)
+	x.uint(&c.Rev)
+	x.uint(&c.Total)
+	x.uints(&c.Shards)
+	x.bool(&c.On)
 }
 
 func (c *Succession) apply(s *State) Result {
@@ -124,41 +111,22 @@ type Owed struct {
 // Kind implements Command.
 func (*Succeed) Kind() Kind { return KindSucceed }
 
-func (c *Succeed) encode(w *writer) {
-	w.string(c.Bot)
-	w.shard(c.Shard)
-	w.shard(c.To)
-	w.uint(c.Epoch)
-	w.uint(c.After)
-	w.int(c.C)
-	w.string(c.SID)
-	w.string(c.URL)
-	w.int(c.S)
-	w.uint(c.Intents)
-	w.int(c.At)
-	w.bool(c.Unsure)
-	encodeOwed(w, c.Owed)
-	if c.AwaitsRepair {
-		w.bool(true)
-	}
-}
-
-func (c *Succeed) decode(r *reader) {
-	c.Bot = r.string()
-	c.Shard = r.shard()
-	c.To = r.shard()
-	c.Epoch = r.uint()
-	c.After = r.uint()
-	c.C = r.int()
-	c.SID = r.string()
-	c.URL = r.string()
-	c.S = r.int()
-	c.Intents = r.uint()
-	c.At = r.int()
-	c.Unsure = r.bool()
-	c.Owed = decodeOwed(r)
-	if len(r.b) > 0 {
-		c.AwaitsRepair = r.bool()
+func (c *Succeed) wire(x codec) {
+	x.string(&c.Bot)
+	x.shard(&c.Shard)
+	x.shard(&c.To)
+	x.uint(&c.Epoch)
+	x.uint(&c.After)
+	x.int(&c.C)
+	x.string(&c.SID)
+	x.string(&c.URL)
+	x.int(&c.S)
+	x.uint(&c.Intents)
+	x.int(&c.At)
+	x.bool(&c.Unsure)
+	wireOwed(x, &c.Owed)
+	if x.hasMore(c.AwaitsRepair) {
+		x.bool(&c.AwaitsRepair)
 	}
 }
 
@@ -224,18 +192,11 @@ type Settle struct {
 // Kind implements Command.
 func (*Settle) Kind() Kind { return KindSettle }
 
-func (c *Settle) encode(w *writer) {
-	w.string(c.Bot)
-	w.shard(c.Shard)
-	w.uint(c.Epoch)
-	w.string(c.SID)
-}
-
-func (c *Settle) decode(r *reader) {
-	c.Bot = r.string()
-	c.Shard = r.shard()
-	c.Epoch = r.uint()
-	c.SID = r.string()
+func (c *Settle) wire(x codec) {
+	x.string(&c.Bot)
+	x.shard(&c.Shard)
+	x.uint(&c.Epoch)
+	x.string(&c.SID)
 }
 
 func (c *Settle) apply(s *State) Result {
@@ -286,23 +247,13 @@ func (sh *Shard) takeOwed(e *Event) bool {
 	return true
 }
 
-func encodeOwed(w *writer, list []Owed) {
-	w.uint(uint64(len(list)))
-	last := uint64(0)
-	for _, o := range list {
-		w.uint(o.Fingerprint - last)
-		w.uint(uint64(o.Times))
+func wireOwed(x codec, list *[]Owed) {
+	var last uint64
+	for o := range x.list(list, 2) {
+		x.uintAfter(&o.Fingerprint, last)
+		x.uint(&o.Times)
 		last = o.Fingerprint
 	}
-}
-
-func decodeOwed(r *reader) (list []Owed) {
-	last := uint64(0)
-	for range r.count(2) {
-		last += r.uint()
-		list = append(list, Owed{Fingerprint: last, Times: r.uint32()})
-	}
-	return list
 }
 
 // Owing turns counts by fingerprint into a sorted list.
@@ -327,47 +278,19 @@ func (s *State) anySuccession() bool {
 	return false
 }
 
-func (s *State) encodeSuccessions(w *writer) {
-	for _, name := range s.BotNames() {
-		b := s.bots[name]
-		if b.SuccessionRev == 0 {
-			continue
-		}
-		w.string(name)
-		w.uint(b.SuccessionRev)
-		w.uint(uint64(b.Next))
-		var busy []*Shard
-		for _, sh := range b.sortedShards() {
-			if sh.Succession || sh.Owes > 0 {
-				busy = append(busy, sh)
+func (s *State) wireSuccessions(x codec) {
+	bots := slices.DeleteFunc(sortedValues(s.bots), func(b *Bot) bool { return b.SuccessionRev == 0 })
+	for b := range x.bots(s, x.uncounted(bots), "a saved shard session renewal refers to an unknown bot") {
+		x.uint(&b.SuccessionRev)
+		x.uint(&b.Next)
+		busy := slices.DeleteFunc(b.sortedShards(), func(sh *Shard) bool { return !sh.Succession && sh.Owes == 0 })
+		for sh := range x.shards(b, x.counted(busy, 4), "a saved shard session renewal refers to an unknown shard") {
+			x.bool(&sh.Succession)
+			owed := Owing(sh.owed)
+			wireOwed(x, &owed)
+			if x.isReading() {
+				sh.setOwed(owed)
 			}
-		}
-		w.uint(uint64(len(busy)))
-		for _, sh := range busy {
-			w.shard(sh.Key)
-			w.bool(sh.Succession)
-			encodeOwed(w, Owing(sh.owed))
-		}
-	}
-}
-
-func (s *State) decodeSuccessions(r *reader) {
-	for len(r.b) > 0 {
-		b := s.bots[r.string()]
-		if b == nil {
-			r.fail("a saved shard session renewal refers to an unknown bot")
-			return
-		}
-		b.SuccessionRev = r.uint()
-		b.Next = r.uint32()
-		for range r.count(4) {
-			sh := b.shards[r.shard()]
-			if sh == nil {
-				r.fail("a saved shard session renewal refers to an unknown shard")
-				return
-			}
-			sh.Succession = r.bool()
-			sh.setOwed(decodeOwed(r))
 		}
 	}
 }

@@ -18,16 +18,10 @@ const maxSweep = 10_000
 // Kind implements Command.
 func (*Sweep) Kind() Kind { return KindSweep }
 
-func (c *Sweep) encode(w *writer) {
-	w.string(c.Bot)
-	w.uint(c.Step)
-	w.uint(uint64(c.Most))
-}
-
-func (c *Sweep) decode(r *reader) {
-	c.Bot = r.string()
-	c.Step = r.uint()
-	c.Most = r.uint32()
+func (c *Sweep) wire(x codec) {
+	x.string(&c.Bot)
+	x.uint(&c.Step)
+	x.uint(&c.Most)
 }
 
 func (c *Sweep) apply(s *State) Result {

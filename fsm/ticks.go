@@ -34,20 +34,12 @@ type Tick struct {
 // Kind implements Command.
 func (*Tick) Kind() Kind { return KindTick }
 
-func (c *Tick) encode(w *writer) {
-	w.string(c.Bot)
-	w.string(c.Name)
-	w.int(c.Due)
-	w.int(c.At)
-	w.bool(c.Quiet)
-}
-
-func (c *Tick) decode(r *reader) {
-	c.Bot = r.string()
-	c.Name = r.string()
-	c.Due = r.int()
-	c.At = r.int()
-	c.Quiet = r.bool()
+func (c *Tick) wire(x codec) {
+	x.string(&c.Bot)
+	x.string(&c.Name)
+	x.int(&c.Due)
+	x.int(&c.At)
+	x.bool(&c.Quiet)
 }
 
 func (c *Tick) apply(s *State) Result {

@@ -14,18 +14,11 @@ type Rewind struct {
 // Kind implements Command.
 func (*Rewind) Kind() Kind { return KindRewind }
 
-func (c *Rewind) encode(w *writer) {
-	w.string(c.Bot)
-	w.string(c.Name)
-	w.int(c.From)
-	w.int(c.To)
-}
-
-func (c *Rewind) decode(r *reader) {
-	c.Bot = r.string()
-	c.Name = r.string()
-	c.From = r.int()
-	c.To = r.int()
+func (c *Rewind) wire(x codec) {
+	x.string(&c.Bot)
+	x.string(&c.Name)
+	x.int(&c.From)
+	x.int(&c.To)
 }
 
 func (c *Rewind) apply(s *State) Result {

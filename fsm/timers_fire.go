@@ -16,16 +16,10 @@ type Fire struct {
 // Kind implements Command.
 func (*Fire) Kind() Kind { return KindFire }
 
-func (c *Fire) encode(w *writer) {
-	w.string(c.Bot)
-	w.string(c.Function)
-	w.int(c.Now)
-}
-
-func (c *Fire) decode(r *reader) {
-	c.Bot = r.string()
-	c.Function = r.string()
-	c.Now = r.int()
+func (c *Fire) wire(x codec) {
+	x.string(&c.Bot)
+	x.string(&c.Function)
+	x.int(&c.Now)
 }
 
 func (c *Fire) apply(s *State) Result {

@@ -4,9 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"math"
 
-	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/base/bigbuf"
 )
 
@@ -117,16 +115,6 @@ func (r *reader) int() int64 {
 	return v
 }
 
-// uint32 reads a number that has to fit 32 bits.
-func (r *reader) uint32() uint32 {
-	v := r.uint()
-	if v > math.MaxUint32 {
-		r.fail("integer out of range")
-		return 0
-	}
-	return uint32(v)
-}
-
 // count reads the length of a list whose items take at least size bytes each.
 // It refuses more items than the bytes can hold, so that what is allocated for
 // a list is in proportion to what was read.
@@ -151,26 +139,16 @@ func (r *reader) bytes() []byte {
 	return v
 }
 
-// within has decode read a part that writer.bytes wrote. It fails unless decode takes exactly that part.
-func (r *reader) within(decode func(part *reader)) {
+// within has wire read a part that writer.bytes wrote. It fails unless wire takes exactly that part.
+func (r *reader) within(wire func(part codec)) {
 	part := reader{b: r.bytes()}
 	if r.err != nil {
 		return
 	}
-	decode(&part)
+	wire(reading(&part))
 	if r.err = part.end(); r.err != nil {
 		r.b = nil
 	}
-}
-
-// hash reads a hash that writer.bytes wrote.
-func (r *reader) hash(h *[32]byte) {
-	b := r.bytes()
-	if len(b) != len(h) {
-		r.fail("hash has the wrong length")
-		return
-	}
-	copy(h[:], b)
 }
 
 func (r *reader) string() string {
@@ -198,8 +176,6 @@ func (r *reader) strings() []string {
 	return v
 }
 
-func (r *reader) ref() NodeRef { return NodeRef{ID: r.string(), Inc: r.uint()} }
-
 func (r *reader) shard() ShardKey {
 	layout := r.uint()
 	index := r.uint()
@@ -217,5 +193,3 @@ func (r *reader) end() error {
 	}
 	return r.err
 }
-
-func snowflake(r *reader) discord.Snowflake { return discord.Snowflake(r.uint()) }

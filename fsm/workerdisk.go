@@ -18,16 +18,10 @@ type ReportDisk struct {
 // Kind implements Command.
 func (*ReportDisk) Kind() Kind { return KindReportDisk }
 
-func (c *ReportDisk) encode(w *writer) {
-	w.string(c.Bot)
-	w.ref(c.Node)
-	w.bool(c.IsFull)
-}
-
-func (c *ReportDisk) decode(r *reader) {
-	c.Bot = r.string()
-	c.Node = r.ref()
-	c.IsFull = r.bool()
+func (c *ReportDisk) wire(x codec) {
+	x.string(&c.Bot)
+	x.ref(&c.Node)
+	x.bool(&c.IsFull)
 }
 
 func (c *ReportDisk) apply(s *State) Result {
@@ -55,21 +49,12 @@ func (s *State) anyDiskFacts() bool {
 	})
 }
 
-func (s *State) encodeFullDisks(w *writer) {
+func (s *State) wireFullDisks(x codec) {
 	for _, b := range sortedValues(s.bots) {
 		for _, n := range b.WorkerNodes() {
-			w.bool(n.DiskIsFull)
-			w.bool(n.hasFailedToTakeOver)
-		}
-	}
-}
-
-func (s *State) decodeFullDisks(r *reader) {
-	for _, b := range sortedValues(s.bots) {
-		for _, n := range b.WorkerNodes() {
-			n.DiskIsFull = r.bool()
-			n.hasFailedToTakeOver = r.bool()
-			b.workerNodes[n.Node.ID] = n
+			x.bool(&n.DiskIsFull)
+			x.bool(&n.hasFailedToTakeOver)
+			x.put(b.workerNodes, n.Node.ID, n)
 		}
 	}
 }

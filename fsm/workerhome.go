@@ -216,14 +216,9 @@ type ReturnWorker struct {
 // Kind implements Command.
 func (*ReturnWorker) Kind() Kind { return KindReturnWorker }
 
-func (c *ReturnWorker) encode(w *writer) {
-	w.string(c.Bot)
-	c.Returns.encode(w)
-}
-
-func (c *ReturnWorker) decode(r *reader) {
-	c.Bot = r.string()
-	c.Returns.decode(r)
+func (c *ReturnWorker) wire(x codec) {
+	x.string(&c.Bot)
+	c.Returns.wire(x)
 }
 
 func (c *ReturnWorker) apply(s *State) Result {

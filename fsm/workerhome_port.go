@@ -21,16 +21,10 @@ type ReportPort struct {
 // Kind implements Command.
 func (*ReportPort) Kind() Kind { return KindReportPort }
 
-func (c *ReportPort) encode(w *writer) {
-	w.string(c.Bot)
-	w.uint(c.ID)
-	w.uint(c.Number)
-}
-
-func (c *ReportPort) decode(r *reader) {
-	c.Bot = r.string()
-	c.ID = r.uint()
-	c.Number = r.uint()
+func (c *ReportPort) wire(x codec) {
+	x.string(&c.Bot)
+	x.uint(&c.ID)
+	x.uint(&c.Number)
 }
 
 func (c *ReportPort) apply(s *State) Result {

@@ -159,14 +159,9 @@ type SetUpWorker struct {
 // Kind implements Command.
 func (*SetUpWorker) Kind() Kind { return KindSetUpWorker }
 
-func (c *SetUpWorker) encode(w *writer) {
-	w.string(c.Bot)
-	c.WorkerSetup.encode(w)
-}
-
-func (c *SetUpWorker) decode(r *reader) {
-	c.Bot = r.string()
-	c.WorkerSetup.decode(r)
+func (c *SetUpWorker) wire(x codec) {
+	x.string(&c.Bot)
+	c.WorkerSetup.wire(x)
 }
 
 func (c *SetUpWorker) apply(s *State) Result {
@@ -197,16 +192,10 @@ type ReportFolder struct {
 // Kind implements Command.
 func (*ReportFolder) Kind() Kind { return KindReportFolder }
 
-func (c *ReportFolder) encode(w *writer) {
-	w.string(c.Bot)
-	w.ref(c.Node)
-	c.Folder.encode(w)
-}
-
-func (c *ReportFolder) decode(r *reader) {
-	c.Bot = r.string()
-	c.Node = r.ref()
-	c.Folder.decode(r)
+func (c *ReportFolder) wire(x codec) {
+	x.string(&c.Bot)
+	x.ref(&c.Node)
+	c.Folder.wire(x)
 }
 
 func (c *ReportFolder) apply(s *State) Result {
@@ -234,20 +223,12 @@ type ReportInstall struct {
 // Kind implements Command.
 func (*ReportInstall) Kind() Kind { return KindReportInstall }
 
-func (c *ReportInstall) encode(w *writer) {
-	w.string(c.Bot)
-	w.ref(c.Node)
-	w.uint(c.Release)
-	w.uint(c.ID)
-	c.Install.encode(w)
-}
-
-func (c *ReportInstall) decode(r *reader) {
-	c.Bot = r.string()
-	c.Node = r.ref()
-	c.Release = r.uint()
-	c.ID = r.uint()
-	c.Install.decode(r)
+func (c *ReportInstall) wire(x codec) {
+	x.string(&c.Bot)
+	x.ref(&c.Node)
+	x.uint(&c.Release)
+	x.uint(&c.ID)
+	c.Install.wire(x)
 }
 
 func (c *ReportInstall) apply(s *State) Result {

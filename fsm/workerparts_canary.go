@@ -77,16 +77,10 @@ type JudgeCanary struct {
 // Kind implements Command.
 func (*JudgeCanary) Kind() Kind { return KindJudgeCanary }
 
-func (c *JudgeCanary) encode(w *writer) {
-	c.ConsumerRef.encode(w)
-	w.uint(c.ID)
-	w.string(c.Failure)
-}
-
-func (c *JudgeCanary) decode(r *reader) {
-	c.ConsumerRef.decode(r)
-	c.ID = r.uint()
-	c.Failure = r.string()
+func (c *JudgeCanary) wire(x codec) {
+	c.ConsumerRef.wire(x)
+	x.uint(&c.ID)
+	x.string(&c.Failure)
 }
 
 func (c *JudgeCanary) apply(s *State) Result {

@@ -53,16 +53,10 @@ type ReportDrained struct {
 // Kind implements Command.
 func (*ReportDrained) Kind() Kind { return KindReportDrained }
 
-func (c *ReportDrained) encode(w *writer) {
-	c.ConsumerRef.encode(w)
-	w.uint(c.ID)
-	w.bool(c.IsDrained)
-}
-
-func (c *ReportDrained) decode(r *reader) {
-	c.ConsumerRef.decode(r)
-	c.ID = r.uint()
-	c.IsDrained = r.bool()
+func (c *ReportDrained) wire(x codec) {
+	c.ConsumerRef.wire(x)
+	x.uint(&c.ID)
+	x.bool(&c.IsDrained)
 }
 
 func (c *ReportDrained) apply(s *State) Result {

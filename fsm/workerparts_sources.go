@@ -143,22 +143,13 @@ type LaunchPart struct {
 // Kind implements Command.
 func (*LaunchPart) Kind() Kind { return KindLaunchPart }
 
-func (c *LaunchPart) encode(w *writer) {
-	w.string(c.Bot)
-	w.uint(c.Manager)
-	w.uint(c.Seq)
-	c.Shards.encode(w)
-	w.string(c.Launch)
-	w.bool(c.Replaces)
-}
-
-func (c *LaunchPart) decode(r *reader) {
-	c.Bot = r.string()
-	c.Manager = r.uint()
-	c.Seq = r.uint()
-	c.Shards.decode(r)
-	c.Launch = r.string()
-	c.Replaces = r.bool()
+func (c *LaunchPart) wire(x codec) {
+	x.string(&c.Bot)
+	x.uint(&c.Manager)
+	x.uint(&c.Seq)
+	c.Shards.wire(x)
+	x.string(&c.Launch)
+	x.bool(&c.Replaces)
 }
 
 func (c *LaunchPart) apply(s *State) Result {

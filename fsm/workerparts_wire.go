@@ -4,21 +4,9 @@ import "slices"
 
 // This file encodes what only a worker with parts has, for snapshots and the digest.
 
-func (n *Runs) encode(w *writer) {
-	w.uint(n.Ended)
-	w.uint(n.Failed)
-}
-
-func (n *Runs) decode(r *reader) {
-	n.Ended = r.uint()
-	n.Failed = r.uint()
-}
-
-func (p *WorkerPart) numbers() []*uint64 {
-	return []*uint64{
-		&p.launchedBy, &p.launchSeq, &p.Turn.Version, &p.Turn.Release, &p.trialCrashes, &p.arrival,
-		&p.Runs.Ended, &p.Runs.Failed, &p.EarlierRuns.Ended, &p.EarlierRuns.Failed,
-	}
+func (n *Runs) wire(x codec) {
+	x.uint(&n.Ended)
+	x.uint(&n.Failed)
 }
 
 func (s *State) anyParts() bool {
@@ -29,55 +17,41 @@ func (s *State) anyParts() bool {
 	})
 }
 
-func (s *State) encodeParts(w *writer) {
+func (s *State) wireParts(x codec) {
 	for _, c := range s.allConsumers() {
-		c.Shards.encode(w)
-		w.byte(byte(c.Source))
-		w.string(c.Launch)
-		w.bool(c.Turn.Again)
-		for _, n := range c.WorkerPart.numbers() {
-			w.uint(*n)
-		}
-		w.uint(uint64(len(c.failedStarts)))
-		for _, supervisor := range c.failedStarts {
-			w.uint(supervisor)
-		}
-		w.string(c.Rollout.Canary)
-		w.int(int64(c.Rollout.wait))
-		for _, cp := range c.Copies {
-			w.uint(cp.Release)
-			w.uint(cp.Parent)
-			w.bool(cp.IsManager)
-			cp.Runs.encode(w)
-		}
+		c.wirePart(x)
 	}
-}
-
-func (s *State) decodeParts(r *reader) {
-	for _, c := range s.allConsumers() {
-		c.Shards.decode(r)
-		c.Source = PartSource(r.byte())
-		c.Launch = r.string()
-		c.Turn.Again = r.bool()
-		for _, n := range c.WorkerPart.numbers() {
-			*n = r.uint()
-		}
-		for range r.count(1) {
-			c.failedStarts = append(c.failedStarts, r.uint())
-		}
-		c.Rollout = Rollout{Canary: r.string(), wait: WaitLimit(r.int())}
-		for i := range c.Copies {
-			cp := &c.Copies[i]
-			cp.Release = r.uint()
-			cp.Parent = r.uint()
-			cp.IsManager = r.bool()
-			cp.Runs.decode(r)
-		}
+	if !x.isReading() {
+		return
 	}
 	for _, b := range s.botsWithConsumers() {
 		b.indexWorker()
-		if b.HasParts() && b.mainConsumer() == nil {
-			r.fail("the parts of a worker are saved without the worker")
-		}
+		x.require(!b.HasParts() || b.mainConsumer() != nil, "the parts of a worker are saved without the worker")
+	}
+}
+
+func (c *Consumer) wirePart(x codec) {
+	p := &c.WorkerPart
+	p.Shards.wire(x)
+	x.byte(&p.Source)
+	x.string(&p.Launch)
+	x.bool(&p.Turn.Again)
+	x.uint(&p.launchedBy)
+	x.uint(&p.launchSeq)
+	x.uint(&p.Turn.Version)
+	x.uint(&p.Turn.Release)
+	x.uint(&p.trialCrashes)
+	x.uint(&p.arrival)
+	p.Runs.wire(x)
+	p.EarlierRuns.wire(x)
+	x.uints(&c.failedStarts)
+	x.string(&c.Rollout.Canary)
+	x.int(&c.Rollout.wait)
+	for i := range c.Copies {
+		cp := &c.Copies[i]
+		x.uint(&cp.Release)
+		x.uint(&cp.Parent)
+		x.bool(&cp.IsManager)
+		cp.Runs.wire(x)
 	}
 }

@@ -24,24 +24,14 @@ type Yield struct {
 // Kind implements Command.
 func (*Yield) Kind() Kind { return KindYield }
 
-func (c *Yield) encode(w *writer) {
-	w.string(c.Bot)
-	w.shard(c.Shard)
-	w.uint(c.Pos)
-	w.ref(c.Runner)
-	w.uint(uint64(c.Attempts))
-	w.uint(uint64(c.Retries))
-	w.bool(c.Begun)
-}
-
-func (c *Yield) decode(r *reader) {
-	c.Bot = r.string()
-	c.Shard = r.shard()
-	c.Pos = r.uint()
-	c.Runner = r.ref()
-	c.Attempts = r.uint32()
-	c.Retries = r.uint32()
-	c.Begun = r.bool()
+func (c *Yield) wire(x codec) {
+	x.string(&c.Bot)
+	x.shard(&c.Shard)
+	x.uint(&c.Pos)
+	x.ref(&c.Runner)
+	x.uint(&c.Attempts)
+	x.uint(&c.Retries)
+	x.bool(&c.Begun)
 }
 
 func (c *Yield) apply(s *State) Result {
