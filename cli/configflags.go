@@ -2,11 +2,10 @@ package cli
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
+	"github.com/clipperhouse/displaywidth"
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/admin/api"
@@ -142,8 +141,8 @@ func (a configCommands) showSettings(all []api.Setting) {
 		if s.Running != "" {
 			from += "; the running bot has " + s.Running + " until `botnode restart`"
 		}
-		if len(all) > 1 && utf8.RuneCountInString(value) > widestValue {
-			value = fmt.Sprintf("%.*s...", widestValue, value)
+		if len(all) > 1 && displaywidth.String(value) > widestValue {
+			value = displaywidth.TruncateString(value, widestValue, "") + "..."
 			from += "; `botnode config get " + s.Key + "` shows all"
 		}
 		t.add(s.Key, value, from)

@@ -6,8 +6,8 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
+	"github.com/clipperhouse/displaywidth"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
@@ -79,12 +79,12 @@ func wrapLine(prefix, text string) string {
 	words := strings.Split(text, " ")
 	line := prefix + words[0]
 	for _, word := range words[1:] {
-		if utf8.RuneCountInString(line+" "+word) <= helpWidth {
+		if displaywidth.String(line+" "+word) <= helpWidth {
 			line += " " + word
 			continue
 		}
 		b.WriteString(line + "\n")
-		line = strings.Repeat(" ", utf8.RuneCountInString(prefix)) + word
+		line = strings.Repeat(" ", displaywidth.String(prefix)) + word
 	}
 	return b.String() + line + "\n"
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/clipperhouse/displaywidth"
 )
 
 // style colours texts, or leaves them plain.
@@ -157,38 +159,10 @@ func (t *table) indent(prefix string) string {
 	return b.String()
 }
 
-// width counts a cell's visible characters.
+// width counts the columns that a cell takes in a terminal.
 func width(cell painted) int {
-	n := 0
-	for s := string(cell); s != ""; {
-		if rest, ok := strings.CutPrefix(s, "\x1b["); ok {
-			if _, after, ok := strings.Cut(rest, "m"); ok {
-				s = after
-				continue
-			}
-		}
-		_, size := utf8.DecodeRuneInString(s)
-		s = s[size:]
-		n++
-	}
-	return n
+	return displaywidth.Options{ControlSequences: true}.String(string(cell))
 }
 
 // shorten cuts a text that is too long for its column.
-func shorten(s string, most int) string {
-	if len(s) <= most {
-		return s
-	}
-	n := 0   // characters so far
-	end := 0 // the offset at which to cut, which leaves room for "..."
-	for i := range s {
-		if n == most-3 {
-			end = i
-		}
-		n++
-		if n > most {
-			return s[:end] + "..."
-		}
-	}
-	return s
-}
+func shorten(s string, most int) string { return displaywidth.TruncateString(s, most, "...") }

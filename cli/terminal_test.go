@@ -69,6 +69,15 @@ func TestArraysInPagesAreArrays(t *testing.T) {
 	}
 }
 
+func TestWideCharactersTakeTwoColumns(t *testing.T) {
+	if got := width("\x1b[1m東京\x1b[0m e\u0301"); got != 6 {
+		t.Errorf("the width is %d, want 6", got)
+	}
+	if got := shorten("東京東京", 7); got != "東京..." {
+		t.Errorf("shortened to %q", got)
+	}
+}
+
 func TestShorten(t *testing.T) {
 	for text, want := range map[string]string{"": "", "éééééé": "éééééé", "ééééééé": "ééé...", "abcdef": "abcdef", "abcdefg": "abc..."} {
 		if got := shorten(text, 6); got != want {

@@ -44,7 +44,8 @@ func TestClip(t *testing.T) {
 		"abc":                  "abc",
 		"abcdef":               "abcd",
 		"▆▆▆▆▆▆":               "▆▆▆▆",
-		"\x1b[1mab\x1b[0mcdef": "\x1b[1mab\x1b[0mcd\x1b[0m",
+		"\x1b[1mab\x1b[0mcdef": "\x1b[1mab\x1b[0mcd",
+		"ab\x1b[1mcdef\x1b[0m": "ab\x1b[1mcd\x1b[0m",
 	} {
 		if got := clip(in, 4); got != want {
 			t.Errorf("%q: %q, want %q", in, got, want)

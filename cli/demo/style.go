@@ -2,7 +2,8 @@ package demo
 
 import (
 	"strings"
-	"unicode/utf8"
+
+	"github.com/clipperhouse/displaywidth"
 )
 
 // palette colours text, or leaves it alone when false.
@@ -24,33 +25,16 @@ func (p palette) cyan(s string) string   { return p.paint("36", s) }
 
 // pad fills s with blanks up to n columns. It is for text without colours.
 func pad(s string, n int) string {
-	return s + strings.Repeat(" ", max(0, n-utf8.RuneCountInString(s)))
+	return s + strings.Repeat(" ", max(0, n-displaywidth.String(s)))
 }
 
 // padLeft fills s with blanks on its left.
 func padLeft(s string, n int) string {
-	return strings.Repeat(" ", max(0, n-utf8.RuneCountInString(s))) + s
+	return strings.Repeat(" ", max(0, n-displaywidth.String(s))) + s
 }
 
 // clip cuts s after n visible columns, however it is coloured, so that a line
 // of the live area never wraps on a narrow terminal.
 func clip(s string, n int) string {
-	columns := 0
-	escape := false // inside an escape sequence, which takes no columns
-	for i, r := range s {
-		switch {
-		case r == '\x1b':
-			escape = true
-		case escape:
-			escape = r != 'm'
-		case columns == n:
-			if strings.Contains(s, "\x1b") {
-				return s[:i] + "\x1b[0m"
-			}
-			return s[:i]
-		default:
-			columns++
-		}
-	}
-	return s
+	return displaywidth.Options{ControlSequences: true}.TruncateString(s, n, "")
 }

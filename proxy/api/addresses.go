@@ -1,10 +1,11 @@
 package api
 
 import (
-	"container/list"
 	"net/netip"
 	"sync"
 	"time"
+
+	"github.com/hashicorp/golang-lru/v2/simplelru"
 )
 
 const (
@@ -52,8 +53,8 @@ type addressKey struct {
 
 func newAddresses() *addresses {
 	return &addresses{
-		keys: newRecent[addressKey](maxAddresses), wrong: newRecent[time.Time](maxAddresses),
-		refused: newRecent[time.Time](maxAddresses), users: newRecent[time.Time](maxAddresses),
+		keys: newRecent[addressKey](), wrong: newRecent[time.Time](),
+		refused: newRecent[time.Time](), users: newRecent[time.Time](),
 	}
 }
 
@@ -61,14 +62,14 @@ func newAddresses() *addresses {
 func (a *addresses) setKey(addr netip.Prefix, hash [32]byte, now time.Time) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.keys.put(addr, addressKey{hash, now.Add(vouchTime)})
+	a.keys.Add(addr, addressKey{hash, now.Add(vouchTime)})
 }
 
 // keyOf returns the hash of the key that an address presented recently.
 func (a *addresses) keyOf(addr netip.Prefix, now time.Time) (hash [32]byte, ok bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	v, ok := a.keys.get(addr)
+	v, ok := a.keys.Peek(addr)
 	return v.hash, ok && now.Before(v.until)
 }
 
@@ -110,7 +111,7 @@ func (a *addresses) refusalsOf(isOfUser bool) (*recent[time.Time], rate) {
 func (r rate) count(of *recent[time.Time], addr netip.Prefix, now time.Time) time.Duration {
 	forgiven, wait := r.due(of, addr, now)
 	if wait == 0 {
-		of.put(addr, forgiven)
+		of.Add(addr, forgiven)
 	}
 	return wait
 }
@@ -118,7 +119,7 @@ func (r rate) count(of *recent[time.Time], addr netip.Prefix, now time.Time) tim
 // due returns what one more failure of an address would mean: when all its failures would be forgiven, and how long the
 // address has to wait until its rate allows that failure.
 func (r rate) due(of *recent[time.Time], addr netip.Prefix, now time.Time) (forgiven time.Time, wait time.Duration) {
-	forgiven, _ = of.get(addr)
+	forgiven, _ = of.Peek(addr)
 	if forgiven.Before(now) {
 		forgiven = now
 	}
@@ -126,41 +127,10 @@ func (r rate) due(of *recent[time.Time], addr netip.Prefix, now time.Time) (forg
 	return forgiven, max(0, forgiven.Sub(now)-time.Duration(r.burst)*r.interval)
 }
 
-// recent is a bounded map that evicts the least recently written key.
-type recent[V any] struct {
-	most  int
-	order *list.List // of recentItem, the oldest first
-	items map[netip.Prefix]*list.Element
-}
+// recent is a table of addresses. It is read with Peek, so it evicts the address that was written least recently.
+type recent[V any] = simplelru.LRU[netip.Prefix, V]
 
-type recentItem[V any] struct {
-	key   netip.Prefix
-	value V
-}
-
-func newRecent[V any](most int) *recent[V] {
-	return &recent[V]{most: most, order: list.New(), items: make(map[netip.Prefix]*list.Element)}
-}
-
-func (r *recent[V]) get(key netip.Prefix) (v V, ok bool) {
-	e := r.items[key]
-	if e == nil {
-		return v, false
-	}
-	item, _ := e.Value.(recentItem[V])
-	return item.value, true
-}
-
-func (r *recent[V]) put(key netip.Prefix, v V) {
-	if e := r.items[key]; e != nil {
-		e.Value = recentItem[V]{key, v}
-		r.order.MoveToBack(e)
-		return
-	}
-	if len(r.items) >= r.most {
-		oldest := r.order.Front()
-		item, _ := r.order.Remove(oldest).(recentItem[V])
-		delete(r.items, item.key)
-	}
-	r.items[key] = r.order.PushBack(recentItem[V]{key, v})
+func newRecent[V any]() *recent[V] {
+	table, _ := simplelru.NewLRU[netip.Prefix, V](maxAddresses, nil) // it fails only for a size below 1
+	return table
 }

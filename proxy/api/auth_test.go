@@ -209,7 +209,7 @@ func TestWrongTokensAtSpeed(t *testing.T) {
 				t.Errorf("%s with a key: %d", path, g.status)
 			}
 		}
-		st.addresses.refused = newRecent[time.Time](maxAddresses)
+		st.addresses.refused = newRecent[time.Time]()
 		for range 2 * strangerBurst {
 			st.do("GET", "/api/v10/users/@me", nil, "Authorization", "Bot nobody")
 		}
@@ -275,8 +275,8 @@ func TestAddressesArePure(t *testing.T) {
 		a.setKey(p, [32]byte{1}, now)
 		a.fail(p, now)
 	}
-	if len(a.keys.items) != maxAddresses || a.keys.order.Len() != maxAddresses || len(a.wrong.items) != maxAddresses {
-		t.Errorf("%d, %d and %d are remembered", len(a.keys.items), a.keys.order.Len(), len(a.wrong.items))
+	if a.keys.Len() != maxAddresses || a.wrong.Len() != maxAddresses {
+		t.Errorf("%d and %d are remembered", a.keys.Len(), a.wrong.Len())
 	}
 	addr := authlimit.NetOf("[2001:db8::1%eth0]:5")
 	a.setKey(addr, [32]byte{7}, now)
