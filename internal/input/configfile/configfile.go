@@ -56,7 +56,7 @@ func Text(file string) string {
 // Decode returns the beginning of a text, however an editor has saved it. textfile.Decode would refuse a comment in
 // Latin-1, which doesn't trouble the bot.
 func Decode(r io.Reader) string {
-	raw, _ := io.ReadAll(textfile.Reader(io.LimitReader(r, maxBytes))) // what was read before an error still counts
-	// NULs are removed, so that UTF-16 without a byte-order mark can be read too.
-	return strings.NewReplacer("\r", "\n", "\x00", "").Replace(string(raw))
+	// What was read before an error still counts.
+	raw, _ := io.ReadAll(textfile.LenientReader(io.LimitReader(r, maxBytes)))
+	return strings.ReplaceAll(string(raw), "\r", "\n")
 }

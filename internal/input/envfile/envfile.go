@@ -75,9 +75,8 @@ func Read(path string) (File, error) {
 // Decode is Parse for a text in any encoding that editors save. It fails only if r does.
 func Decode(r io.Reader) (File, error) {
 	// textfile.Read would refuse a comment in Latin-1, which doesn't trouble the bot.
-	raw, err := io.ReadAll(textfile.Reader(io.LimitReader(r, maxBytes)))
-	// NULs are removed, so that UTF-16 without a byte-order mark can be read too.
-	return Parse(strings.ReplaceAll(string(raw), "\x00", "")), err
+	raw, err := io.ReadAll(textfile.LenientReader(io.LimitReader(r, maxBytes)))
+	return Parse(string(raw)), err
 }
 
 // ByName returns the entry that counts for each name, which is the last one.

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/runes"
 	"golang.org/x/text/transform"
 )
 
@@ -90,6 +91,13 @@ func Decode(r io.Reader, most int64) ([]byte, error) {
 // byte-order mark.
 func Reader(r io.Reader) io.Reader {
 	return transform.NewReader(r, unicode.BOMOverride(transform.Nop))
+}
+
+// LenientReader is Reader without the NULs, so that ASCII in UTF-16 without a byte-order mark can be read too. Other
+// bytes stay as they are, even if they aren't UTF-8.
+func LenientReader(r io.Reader) io.Reader {
+	nul := runes.Predicate(func(c rune) bool { return c == 0 })
+	return transform.NewReader(Reader(r), runes.If(nul, runes.Remove(nul), nil))
 }
 
 func size(n int64) string {

@@ -3,6 +3,7 @@ package textfile
 import (
 	"encoding/binary"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -72,5 +73,14 @@ func TestPipe(t *testing.T) {
 	got, err := Read(fmt.Sprintf("/dev/fd/%d", r.Fd()), 100)
 	if err != nil || string(got) != "token\n" {
 		t.Errorf("%q, %v", got, err)
+	}
+}
+
+func TestLenientReaderDropsOnlyNULs(t *testing.T) {
+	for _, text := range []string{"f\xfcr", "für", "caf\xe9", strings.Repeat("\xfc€", 5000)} {
+		got, err := io.ReadAll(LenientReader(strings.NewReader("a\x00=\x00" + text)))
+		if err != nil || string(got) != "a="+text {
+			t.Errorf("%.20q is read as %.20q, %v", text, got, err)
+		}
 	}
 }
