@@ -11,8 +11,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goccy/go-yaml/ast"
 	"github.com/spf13/cobra"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/botnode/botnode/cli"
 	"github.com/botnode/botnode/cli/demo"
@@ -93,7 +93,7 @@ func (b *Bot) Settings(v any) {
 	b.settings = v
 }
 
-func (b *Bot) settingsFrom(app []*ast.MappingValueNode) error {
+func (b *Bot) settingsFrom(app *yaml.Node) error {
 	return settings.Read(b.settings, app, os.Environ())
 }
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goccy/go-yaml/ast"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
@@ -59,7 +59,7 @@ var fieldSetters = map[string]func(c botConfig, value string) error{
 }
 
 // fieldDecoders read the settings whose values have a structure, and which only a file can set.
-var fieldDecoders = map[string]func(c *fsm.Config, n ast.Node) error{"presence": decodePresence, "caches": decodeCaches}
+var fieldDecoders = map[string]func(c *fsm.Config, n *yaml.Node) error{"presence": decodePresence, "caches": decodeCaches}
 
 // set gives a setting the value that a person has typed.
 func (c botConfig) set(row setting.Row, text string) error {
@@ -333,11 +333,17 @@ type activity struct {
 	Details string `json:"details"`
 }
 
-func decodePresence(c *fsm.Config, n ast.Node) error {
-	object := make(map[string]any)
-	if err := userinput.DecodeAs(n, reflect.TypeFor[presence](), &object); err != nil {
+func decodePresence(c *fsm.Config, n *yaml.Node) error {
+	value, err := userinput.Value(n, reflect.TypeFor[presence]())
+	if err != nil {
 		_, why := userinput.Where(err)
 		return errors.New(why)
+	}
+	object, isMapping := value.(map[string]any)
+	if value == nil {
+		object = map[string]any{}
+	} else if !isMapping {
+		return errors.New("a mapping is expected")
 	}
 	known := slices.Sorted(maps.Keys(userinput.Fields(reflect.TypeFor[presence]())))
 	for _, key := range slices.Sorted(maps.Keys(object)) {

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/goccy/go-yaml/ast"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
@@ -20,7 +20,7 @@ import (
 )
 
 // parsed is a value of a file.
-func parsed(t *testing.T, yml string) ast.Node {
+func parsed(t *testing.T, yml string) *yaml.Node {
 	t.Helper()
 	n, err := userinput.Parse([]byte(yml))
 	must(t, err)
@@ -210,5 +210,16 @@ func TestSettingANodesKeyNamesItsFlag(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "--node-env BOTNODE_LOGS_KEEP=") ||
 		!strings.Contains(err.Error(), "restart the nodes with --logs-keep") {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestAPolicyNeedsNoBlanks(t *testing.T) {
+	var c fsm.Config
+	must(t, setCache(&c, "members", "{mode:bounded,max:10000}"))
+	if got := c.Caches["members"]; got.Mode != "bounded" || got.MaxCount != 10000 {
+		t.Errorf("%+v", got)
+	}
+	if got, want := withBlanksAfterKeys(`{filter:"a,b:c"}`), `{filter: "a,b:c"}`; got != want {
+		t.Errorf("%s, want %s", got, want)
 	}
 }

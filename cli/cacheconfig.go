@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/goccy/go-yaml"
-	"github.com/goccy/go-yaml/ast"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/fsm"
@@ -23,12 +23,8 @@ var cacheKeys = []string{"mode", "max", "max_count", "max_bytes", "filter"}
 
 // decodeCaches reads the caches section, which has a policy for each kind of cached object. A policy is on, off, or a
 // mapping such as {max: 100000, filter: "..."}.
-func decodeCaches(c *fsm.Config, n ast.Node) error {
-	var value any
-	if err := yaml.NodeToValue(n, &value); err != nil {
-		return err
-	}
-	b, err := json.Marshal(value)
+func decodeCaches(c *fsm.Config, n *yaml.Node) error {
+	b, err := asJSON(n)
 	if err != nil {
 		return err
 	}
@@ -54,10 +50,13 @@ func setCache(c *fsm.Config, kind, value string) error {
 	if _, err := cache.ParseKind(kind); err != nil {
 		return unknownWord("kind", kind, kindNames())
 	}
-	raw, err := yaml.YAMLToJSON([]byte(value))
-	raw = bytes.TrimSpace(raw)
-	if err != nil || string(raw) == "null" {
+	n, err := userinput.Parse([]byte(withBlanksAfterKeys(value)))
+	if err != nil || n == nil {
 		return fmt.Errorf("invalid policy %q: use on, off, or a limit as in {max: 10000}", value)
+	}
+	raw, err := asJSON(n)
+	if err != nil {
+		return err
 	}
 	p, err := decodePolicy(raw)
 	if err != nil {
@@ -66,6 +65,27 @@ func setCache(c *fsm.Config, kind, value string) error {
 	c.Caches = withCaches(c.Caches, map[string]fsm.CachePolicy{kind: p})
 	_, err = c.Policies()
 	return err
+}
+
+// keyOrQuoted matches a key of a mapping in braces, or a quoted text, which is to stay as it is.
+var keyOrQuoted = regexp.MustCompile(`"(?:\\.|[^"\\])*"|'[^']*'|[{,] *\w+:`)
+
+// withBlanksAfterKeys lets people type {max:10000}, which a shell takes as one word, and YAML as one key.
+func withBlanksAfterKeys(policy string) string {
+	return keyOrQuoted.ReplaceAllStringFunc(policy, func(match string) string {
+		if strings.HasSuffix(match, ":") {
+			return match + " "
+		}
+		return match
+	})
+}
+
+func asJSON(n *yaml.Node) ([]byte, error) {
+	var value any
+	if err := userinput.Decode(n, &value); err != nil {
+		return nil, err
+	}
+	return json.Marshal(value)
 }
 
 // withCaches merges two maps of policies. Where both have a policy for a kind, over wins.

@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goccy/go-yaml/ast"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/botnode/botnode/internal/diagnostics/redact"
 	"github.com/botnode/botnode/internal/network/outbound"
@@ -31,9 +31,9 @@ type Program struct {
 	// Settings, if set, receives the author's own settings before the node is created: the app: section of the
 	// configuration file, overridden by the app: of the bot's section. An error from it is a configuration error.
 	Settings func(app map[string]any) error
-	// Configure, if set, receives the same settings as raw YAML nodes, so that the program's own
+	// Configure, if set, receives the same settings as a YAML mapping, so that the program's own
 	// types decide what a value means. Its error may wrap a YAML error, which carries the line.
-	Configure func(app []*ast.MappingValueNode) error
+	Configure func(app *yaml.Node) error
 	// Commands has the names of the commands that the program registers at Discord.
 	Commands []string
 	node.Program

@@ -7,9 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/goccy/go-yaml"
-	"github.com/goccy/go-yaml/ast"
 	"github.com/spf13/pflag"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/botnode/botnode/internal/input/suggest"
 	"github.com/botnode/botnode/internal/input/textfile"
@@ -28,7 +27,7 @@ type file struct {
 
 // entry is a value of the file with its line.
 type entry struct {
-	node ast.Node
+	node *yaml.Node
 	line int
 }
 
@@ -86,43 +85,31 @@ func parseFile(path string, b []byte) (*file, error) {
 
 // mapping returns the entries of a mapping. known lists the keys that it may
 // have, nil for any.
-func (f *file) mapping(n ast.Node, known []string, where string) (map[string]entry, error) {
-	values, err := f.pairs(n, where)
-	if err != nil {
+func (f *file) mapping(n *yaml.Node, known []string, where string) (map[string]entry, error) {
+	if err := f.checkMapping(n, where); err != nil {
 		return nil, err
 	}
 	out := make(map[string]entry)
-	for _, v := range values {
-		key := v.Key.String()
-		line := v.Key.GetToken().Position.Line
-		if t := v.Key.GetToken(); t != nil {
-			key = t.Value
-		}
+	for keyNode, value := range userinput.Pairs(n) {
+		key := userinput.Text(keyNode)
+		line := keyNode.Line
 		if known != nil && !slices.Contains(known, key) {
 			return nil, f.unknown(line, where, key, known)
 		}
 		if _, twice := out[key]; twice {
 			return nil, usagef("%s:%d: %s%s is set twice", f.path, line, where, key)
 		}
-		out[key] = entry{node: v.Value, line: line}
+		out[key] = entry{node: value, line: line}
 	}
 	return out, nil
 }
 
-func (f *file) pairs(n ast.Node, where string) ([]*ast.MappingValueNode, error) {
-	switch n := n.(type) {
-	case *ast.MappingNode:
-		return n.Values, nil
-	case *ast.MappingValueNode:
-		return []*ast.MappingValueNode{n}, nil
-	case *ast.NullNode:
-		return nil, nil
+// checkMapping refuses what is neither a mapping nor empty.
+func (f *file) checkMapping(n *yaml.Node, where string) error {
+	if n.Kind != yaml.MappingNode && !userinput.IsNull(n) {
+		return usagef("%s:%d: %sexpected a map of keys to values", f.path, n.Line, where)
 	}
-	line := 1
-	if t := n.GetToken(); t != nil {
-		line = t.Position.Line
-	}
-	return nil, usagef("%s:%d: %sexpected a map of keys to values", f.path, line, where)
+	return nil
 }
 
 func (f *file) unknown(line int, where, key string, known []string) error {
@@ -164,10 +151,10 @@ func (f *file) fill(fs *pflag.FlagSet) error {
 
 // words returns a scalar's text, or a sequence's texts joined by commas.
 func (f *file) words(e entry) (string, error) {
-	switch n := e.node.(type) {
-	case *ast.SequenceNode:
+	switch n := e.node; {
+	case n.Kind == yaml.SequenceNode:
 		var out []string
-		for _, v := range n.Values {
+		for _, v := range n.Content {
 			word, err := f.words(entry{node: v, line: e.line})
 			if err != nil {
 				return "", err
@@ -175,34 +162,27 @@ func (f *file) words(e entry) (string, error) {
 			out = append(out, word)
 		}
 		return strings.Join(out, ","), nil
-	case *ast.LiteralNode:
-		return strings.TrimSpace(n.Value.Value), nil
-	case *ast.NullNode:
+	case userinput.IsNull(n):
 		return "", nil
-	case ast.ScalarNode:
-		return n.GetToken().Value, nil
+	case n.Kind == yaml.ScalarNode:
+		return userinput.Text(n), nil
 	}
 	return "", usagef("%s:%d: expected a scalar value", f.path, e.line)
 }
 
 // settings returns the author's own settings for a bot: the file's app: section, overridden key by
 // key by the bot's own app: section.
-func (f *file) settings(bot string) ([]*ast.MappingValueNode, error) {
-	var out []*ast.MappingValueNode
+func (f *file) settings(bot string) (*yaml.Node, error) {
+	out := userinput.Mapping()
 	for _, e := range []entry{f.app, f.bots[bot][appKey]} {
 		if e.node == nil {
 			continue
 		}
-		pairs, err := f.pairs(e.node, appKey+": ")
-		if err != nil {
+		if err := f.checkMapping(e.node, appKey+": "); err != nil {
 			return nil, err
 		}
-		own := make(map[string]bool, len(pairs))
-		for _, p := range pairs {
-			own[userinput.Key(p)] = true
-		}
-		out = slices.DeleteFunc(out, func(p *ast.MappingValueNode) bool { return own[userinput.Key(p)] })
-		out = append(out, pairs...)
+		out = userinput.Without(out, e.node)
+		out.Content = append(out.Content, e.node.Content...)
 	}
 	return out, nil
 }
@@ -215,7 +195,7 @@ func (f *file) configure(p Program) error {
 	}
 	if p.Settings != nil {
 		values := make(map[string]any)
-		if err = yaml.NodeToValue(userinput.Mapping(app), &values); err == nil {
+		if err = userinput.Decode(app, &values); err == nil {
 			err = p.Settings(values)
 		}
 	}
@@ -234,7 +214,7 @@ func (f *file) errorAt(where string, err error) error {
 	switch {
 	case line > 0:
 		return usagef("%s:%d: %s%s", f.path, line, where, why)
-	case errors.As(err, new(yaml.Error)):
+	case errors.As(err, new(*userinput.Error)):
 		return usagef("%s: %s%s", f.path, where, why)
 	}
 	return &usageError{err}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/goccy/go-yaml"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
@@ -93,9 +93,8 @@ const cachePrefix = "caches."
 
 // yamlText quotes a text where YAML would take it for something else.
 func yamlText(s string) string {
-	b, err := yaml.Marshal(s)
-	if err != nil {
+	if written, err := yaml.Marshal(s); err == nil && string(written) == s+"\n" {
 		return s
 	}
-	return strings.TrimSpace(string(b))
+	return strconv.Quote(s)
 }

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/goccy/go-yaml/ast"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/botnode/botnode/internal/input/userinput"
 )
@@ -39,47 +39,46 @@ func yamlError(err error) error {
 // yamlConverter bounds the bytes to which aliases expand. The parser bounds only the number of values.
 type yamlConverter struct{ bytesLeft int }
 
-func (c *yamlConverter) value(n ast.Node) (value any, err error) {
+func (c *yamlConverter) value(n *yaml.Node) (value any, err error) {
 	if n == nil {
 		return value, nil
 	}
 	const bytesOfAValue = 16
-	if c.bytesLeft -= bytesOfAValue + len(n.GetToken().Value); c.bytesLeft < 0 {
-		return nil, fmt.Errorf("its values exceed %d MiB in line %d", maxOutput>>20, n.GetToken().Position.Line)
+	if c.bytesLeft -= bytesOfAValue + len(userinput.Text(n)); c.bytesLeft < 0 {
+		return nil, fmt.Errorf("its values exceed %d MiB in line %d", maxOutput>>20, n.Line)
 	}
-	switch n := n.(type) {
-	case *ast.MappingNode:
+	switch {
+	case n.Kind == yaml.MappingNode:
 		return c.mapping(n)
-	case *ast.SequenceNode:
-		list := make([]any, len(n.Values))
+	case n.Kind == yaml.SequenceNode:
+		list := make([]any, len(n.Content))
 		for i := 0; i < len(list) && err == nil; i++ {
-			list[i], err = c.value(n.Values[i])
+			list[i], err = c.value(n.Content[i])
 		}
 		return list, err
-	case *ast.BoolNode:
-		return n.Value, nil
-	case *ast.NullNode:
-		return value, nil
-	case *ast.TagNode:
+	case userinput.HasTag(n):
 		var text string
 		if err := userinput.Decode(n, &text); err != nil {
 			return nil, yamlError(err)
 		}
 		c.bytesLeft -= len(text)
 		return text, nil
+	case n.Tag == "!!bool" || userinput.IsNull(n):
+		err = userinput.Decode(n, &value)
+		return value, err
 	}
-	return n.GetToken().Value, nil
+	return n.Value, nil
 }
 
-func (c *yamlConverter) mapping(n *ast.MappingNode) (map[string]any, error) {
+func (c *yamlConverter) mapping(n *yaml.Node) (map[string]any, error) {
 	pairs := map[string]any{}
-	for _, pair := range n.Values {
-		c.bytesLeft -= len(userinput.Key(pair))
-		value, err := c.value(pair.Value)
+	for key, node := range userinput.Pairs(n) {
+		c.bytesLeft -= len(userinput.Text(key))
+		value, err := c.value(node)
 		if err != nil {
 			return nil, err
 		}
-		pairs[userinput.Key(pair)] = value
+		pairs[userinput.Text(key)] = value
 	}
 	return pairs, nil
 }

@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/goccy/go-yaml/ast"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/botnode/botnode/internal/input/userinput"
 )
@@ -25,7 +25,7 @@ type Values struct {
 }
 
 // AddFile adds all values in the configuration file's section app, however deeply they are nested.
-func (v *Values) AddFile(app []*ast.MappingValueNode) { v.addNode(userinput.Mapping(app), false) }
+func (v *Values) AddFile(app *yaml.Node) { v.addNode(app, false) }
 
 // AddEnviron adds the values of the variables with the settings' prefix.
 func (v *Values) AddEnviron(environ []string) {
@@ -43,21 +43,23 @@ func (v *Values) AddEnviron(environ []string) {
 	}
 }
 
-func (v *Values) addNode(n ast.Node, secret bool) {
-	switch n := n.(type) {
-	case *ast.MappingNode:
-		for _, pair := range n.Values {
-			v.addNode(pair.Value, secret || secretName.MatchString(userinput.Key(pair)))
+func (v *Values) addNode(n *yaml.Node, secret bool) {
+	switch n.Kind {
+	case yaml.MappingNode:
+		for key, value := range userinput.Pairs(n) {
+			v.addNode(value, secret || secretName.MatchString(userinput.Text(key)))
 		}
-	case *ast.SequenceNode:
-		for _, item := range n.Values {
+	case yaml.SequenceNode:
+		for _, item := range n.Content {
 			v.addNode(item, secret)
 		}
-	case *ast.TagNode:
-		v.add(n.Start.Value, secret) // in a text field, a lone tag is the text
-		v.addNode(n.Value, secret)
-	case ast.ScalarNode:
-		v.add(n.GetToken().Value, secret)
+	default:
+		if userinput.HasTag(n) {
+			v.add(n.Tag, secret) // in a text field, a lone tag is the text
+		}
+		if n.Value != "" {
+			v.add(n.Value, secret)
+		}
 	}
 }
 

@@ -4,8 +4,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/goccy/go-yaml/ast"
-
 	"github.com/botnode/botnode/internal/input/userinput"
 )
 
@@ -26,7 +24,7 @@ every: 1d
 		t.Fatal(err)
 	}
 	var v Values
-	v.AddFile(root.(*ast.MappingNode).Values)
+	v.AddFile(root)
 	v.AddEnviron([]string{"APP_SMTP_PASS=four,five", "APP_OPENAI=six", "OTHER_TOKEN=seven"})
 	if want := []string{"00123456", "one", "two", "p@ss", "p%40ss", "three\n", "four,five", "four",
 		"five"}; !slices.Equal(v.Secrets, want) {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/disgoorg/snowflake/v2"
-	"github.com/goccy/go-yaml/ast"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/botnode/botnode/internal/input/userinput"
 )
@@ -25,16 +25,16 @@ type testSettings struct {
 }
 
 // section is an app: section of a file.
-func section(t *testing.T, yml string) []*ast.MappingValueNode {
+func section(t *testing.T, yml string) *yaml.Node {
 	t.Helper()
 	n, err := userinput.Parse([]byte(yml))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if n, ok := n.(*ast.MappingNode); ok {
-		return n.Values
+	if n == nil {
+		return userinput.Mapping()
 	}
-	return nil
+	return n
 }
 
 func TestSettings(t *testing.T) {

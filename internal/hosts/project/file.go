@@ -12,12 +12,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"reflect"
 	"regexp"
 	"strconv"
 	"strings"
-
-	"github.com/goccy/go-yaml"
 
 	"github.com/botnode/botnode/internal/hosts/ssh"
 	"github.com/botnode/botnode/internal/input/textfile"
@@ -136,7 +133,7 @@ func (f *File) parse(text []byte) error {
 	}
 	var fields fileFields
 	if root != nil {
-		if err := userinput.DecodeAs(root, reflect.TypeOf(fields), &fields, yaml.Strict()); err != nil {
+		if err := userinput.Decode(root, &fields); err != nil {
 			return err
 		}
 	}

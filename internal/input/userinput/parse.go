@@ -9,21 +9,17 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/goccy/go-yaml"
-	"github.com/goccy/go-yaml/ast"
-	"github.com/goccy/go-yaml/token"
-	yaml3 "go.yaml.in/yaml/v3"
+	"go.yaml.in/yaml/v3"
 )
 
 // maxNodes bounds the size of a document after its aliases are expanded.
 const maxNodes = 1 << 20
 
-// Parse parses a single YAML document, and returns nil for an empty document. It parses with a different YAML library
-// than the one that decodes the result, because the decoding library's parser takes time that is quadratic in the
-// number of keys. The result has neither aliases nor merge keys (<<), but the values that they stand for.
-func Parse(text []byte) (ast.Node, error) {
-	dec := yaml3.NewDecoder(bytes.NewReader(text))
-	var doc, more yaml3.Node
+// Parse parses a single YAML document, and returns nil for an empty document. The result has neither aliases nor
+// merge keys (<<), but the values that they stand for.
+func Parse(text []byte) (*yaml.Node, error) {
+	dec := yaml.NewDecoder(bytes.NewReader(text))
+	var doc, more yaml.Node
 	err := dec.Decode(&doc)
 	if errors.Is(err, io.EOF) {
 		return nil, nil //nolint:nilnil // an empty file is right
@@ -32,20 +28,16 @@ func Parse(text []byte) (ast.Node, error) {
 		return nil, unreadable(text, err)
 	}
 	if err := dec.Decode(&more); err == nil {
-		return nil, syntax(more.Line, more.Column, "found a second YAML document; only one is allowed")
+		return nil, errorAt(&more, "found a second YAML document; only one is allowed")
 	} else if !errors.Is(err, io.EOF) {
 		return nil, unreadable(text, err)
 	}
-	c := converter{done: make(map[*yaml3.Node]converted), lone: loneTags(text)}
-	root, err := c.convert(doc.Content[0])
-	if err != nil || root.node.Type() == ast.NullType {
+	root := doc.Content[0]
+	e := expander{sizes: make(map[*yaml.Node]int), lone: loneTags(text)}
+	if _, err := e.expand(root); err != nil || IsNull(root) {
 		return nil, err
 	}
-	return root.node, nil
-}
-
-func syntax(line, column int, why string) error {
-	return &yaml.SyntaxError{Message: why, Token: token.New("", "", &token.Position{Line: line, Column: column})}
+	return root, nil
 }
 
 var atLine = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
@@ -64,25 +56,13 @@ func unreadable(text []byte, err error) error {
 	for n := max(line-1, 1); n <= min(line+1, len(lines)); n++ { // the parser counts some errors' lines from 0
 		blank := lines[n-1][:len(lines[n-1])-len(strings.TrimLeft(lines[n-1], " \t"))]
 		if strings.Contains(blank, "\t") {
-			return syntax(n, 1, "the line begins with a tab: indent YAML with spaces")
+			return &Error{n, 1, "the line begins with a tab: indent YAML with spaces"}
 		}
 		if strings.Contains(lines[n-1], "\u00a0") {
-			return syntax(n, 1, "the line contains a no-break space (U+00A0): replace it with a regular space")
+			return &Error{n, 1, "the line contains a no-break space (U+00A0): replace it with a regular space"}
 		}
 	}
-	return syntax(line, 1, strings.TrimPrefix(err.Error(), m[0]))
-}
-
-// converted is a node for the decoder, and its size with aliases expanded.
-type converted struct {
-	node ast.Node
-	size int
-}
-
-// converter converts the parser's nodes into the decoder's. An anchored node is converted once.
-type converter struct {
-	done map[*yaml3.Node]converted
-	lone map[[2]int]bool // line and column of each lone !, which the parser drops
+	return &Error{line, 1, strings.TrimPrefix(err.Error(), m[0])}
 }
 
 // loneTags returns the line and column of each "!" that is followed by white space or the end of the text. Most of them
@@ -107,93 +87,45 @@ func loneTags(text []byte) map[[2]int]bool {
 	return out
 }
 
-func (c converter) convert(n *yaml3.Node) (converted, error) {
-	if n.Kind == yaml3.AliasNode {
-		n = n.Alias
-	}
-	if got, ok := c.done[n]; ok {
-		if got.node == nil {
-			return got, syntax(n.Line, n.Column, "a YAML anchor's value refers to the anchor itself")
-		}
-		return got, nil
-	}
-	if n.Anchor != "" {
-		c.done[n] = converted{}
-	}
-	got := converted{size: 1}
-	pos := &token.Position{Line: n.Line, Column: n.Column}
-	var children []ast.Node
-	for _, child := range n.Content {
-		one, err := c.convert(child)
-		if err != nil {
-			return got, err
-		}
-		got.size += one.size
-		if got.size > maxNodes {
-			return got, syntax(n.Line, n.Column, fmt.Sprintf("YAML aliases expand to more than %d values", maxNodes))
-		}
-		children = append(children, one.node)
-	}
-	switch n.Kind {
-	case yaml3.MappingNode:
-		own, merged, err := pairsOf(n, children)
-		if err != nil {
-			return got, err
-		}
-		got.size += len(merged) // or nested merges could copy the same pairs without a bound
-		got.node = ast.Mapping(token.MappingStart("{", pos), false, withMerged(own, merged)...)
-	case yaml3.SequenceNode:
-		s := ast.Sequence(token.SequenceStart("[", pos), false)
-		s.Values = children
-		got.node = s
-	default:
-		got.node = c.single(n, pos)
-	}
-	if n.Anchor != "" {
-		c.done[n] = got
-	}
-	return got, nil
+// expander replaces aliases and merge keys, and restores the tags that the parser drops.
+type expander struct {
+	sizes map[*yaml.Node]int // of each anchored node with its aliases expanded, or 0 while that is under way
+	lone  map[[2]int]bool    // line and column of each lone !
 }
 
-// single converts a scalar.
-func (c converter) single(n *yaml3.Node, pos *token.Position) ast.Node {
-	name := ""
-	if n.Style&yaml3.TaggedStyle != 0 {
-		name = n.Tag
-	} else if c.lone[[2]int{n.Line, n.Column}] {
-		name = "!"
+// expand changes n in place, and returns the number of its values. An anchored node is expanded once.
+func (e expander) expand(n *yaml.Node) (size int, err error) {
+	if size, isBegun := e.sizes[n]; isBegun {
+		if size == 0 {
+			return 0, errorAt(n, "a YAML anchor's value refers to the anchor itself")
+		}
+		return size, nil
 	}
-	if name != "" {
-		tag := ast.Tag(token.Tag(name, name, pos))
-		tag.Value = plain(n, n.Style&^yaml3.TaggedStyle, pos)
-		return tag
+	if n.Anchor != "" {
+		e.sizes[n] = 0
+		defer func() { e.sizes[n] = size }()
 	}
-	return plain(n, n.Style, pos)
-}
-
-// plain converts a value without its tag.
-func plain(n *yaml3.Node, style yaml3.Style, pos *token.Position) ast.Node {
-	if style != 0 { // in quotes, or a block
-		return ast.String(token.DoubleQuote(n.Value, n.Value, pos))
+	if n.Kind == yaml.ScalarNode && !HasTag(n) && e.lone[[2]int{n.Line, n.Column}] {
+		n.Tag = "!"
+		n.Style |= yaml.TaggedStyle
 	}
-	tk := token.New(n.Value, n.Value, pos)
-	if n.Value == "" {
-		tk = token.New("null", "", pos)
-		tk.Type = token.ImplicitNullType
+	size = 1
+	for i, child := range n.Content {
+		if child.Kind == yaml.AliasNode {
+			n.Content[i] = child.Alias
+		}
+		childSize, err := e.expand(n.Content[i])
+		if err != nil {
+			return 0, err
+		}
+		size += childSize
+		if size > maxNodes {
+			return 0, errorAt(n, fmt.Sprintf("YAML aliases expand to more than %d values", maxNodes))
+		}
 	}
-	switch tk.Type {
-	case token.NullType, token.ImplicitNullType:
-		return ast.Null(tk)
-	case token.BoolType:
-		return ast.Bool(tk)
-	case token.IntegerType, token.BinaryIntegerType, token.OctetIntegerType, token.HexIntegerType:
-		return ast.Integer(tk)
-	case token.FloatType:
-		return ast.Float(tk)
-	case token.InfinityType:
-		return ast.Infinity(tk)
-	case token.NanType:
-		return ast.Nan(tk)
+	if n.Kind != yaml.MappingNode {
+		return size, nil
 	}
-	return ast.String(token.String(n.Value, n.Value, pos))
+	brought, err := merge(n)
+	return size + brought, err // or nested merges could copy the same pairs without a bound
 }

@@ -63,13 +63,40 @@ func TestDecode(t *testing.T) {
 		"text: 0123": {In: nested{Text: "0123"}}, "a: 5": {A: uint64(5)}, "a: '0123'": {A: "0123"},
 	} {
 		var got all
-		if err := decode(t, yml, &got); err != nil || !reflect.DeepEqual(got, want) {
+		if err := parseAndDecode(t, yml, &got); err != nil || !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: %+v, %v", yml, got, err)
 		}
 	}
 }
 
-func decode(t *testing.T, yml string, v any) error {
+// ownText reads YAML by a method of its own.
+type ownText struct{ text string }
+
+func (o *ownText) UnmarshalYAML(text []byte) error {
+	o.text = string(text)
+	return nil
+}
+
+func TestDecodeKeepsDefaults(t *testing.T) {
+	t.Parallel()
+	type settings struct {
+		Empty, Null int
+		Nested      *nested
+		Map         map[string]any
+		Own         ownText
+	}
+	got := settings{Empty: 1, Null: 2, Nested: &nested{Text: "default"}, Map: map[string]any{"default": true}}
+	want := settings{
+		Empty: 1, Null: 2, Nested: &nested{Text: "default", Inner: []map[snowflake.ID]string{}},
+		Map: map[string]any{"code": "09", "day": "2024-01-02", "n": int64(-3)}, Own: ownText{"010"},
+	}
+	const yml = "{empty: , 'null': ~, nested: {inner: []}, map: {code: 09, day: 2024-01-02, n: -3}, own: '010'}"
+	if err := parseAndDecode(t, yml, &got); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("%+v, %v", got, err)
+	}
+}
+
+func parseAndDecode(t *testing.T, yml string, v any) error {
 	t.Helper()
 	n, err := Parse([]byte(yml + "\n"))
 	if err != nil {
@@ -85,9 +112,10 @@ func TestDecodeRefuses(t *testing.T) {
 		"i: secret": "must be a whole number", "i: 1.10": "a whole number", "i: 1,000": "a whole number", "id: 1e99": "too large", "id: -1": "not be negative",
 		"u8: 256": "overflow", "b: secret": "true or false", "d: 10": "with a unit", "d: secret": "with a unit", "s: !secret word": "must be quoted",
 		"s: [secret]": "[2:4]", "ids: secret": "[2:6]", "nobody: secret": "unknown field", "l: {secret: 1}": "sequence is expected",
+		"f: secret": "must be a number", "f: ''": "must be a number", "t: secret": "must be a date", "m: {a: 1, a: 2}": "duplicate key",
 	} {
 		var got all
-		err := decode(t, "# a line\n"+yml, &got)
+		err := parseAndDecode(t, "# a line\n"+yml, &got)
 		if err == nil || !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), "[2:") {
 			t.Errorf("%s: %v, want %q", yml, err, want)
 		}
