@@ -106,10 +106,6 @@ linters:
       - path: _test\.go
         linters: [revive]
         text: "(unused-parameter|exported|context-as-argument)"
-      # Tests keep botnode's deprecated names working. internal/testkit/layout keeps them out of the examples.
-      - path: (_test\.go$|^test/|^internal/testkit/)
-        linters: [staticcheck]
-        text: 'is deprecated: Use \[[A-Z]'
       # The log, the snapshots and the stories are stored as S2, which older versions must be able to read.
       - linters: [staticcheck]
         text: 'compress/s2\.\w+ is deprecated'

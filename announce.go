@@ -271,7 +271,7 @@ func (c *Context) announce(a announcement) error {
 	case err != nil:
 		return err
 	case a.Token == "":
-		return c.After(a.function, 0, a, TimerKey(a.key), inChannel(a.Channel))
+		return c.setTimerAfter(a.function, 0, a, TimerKey(a.key), inChannel(a.Channel))
 	}
 	size := a.Files.Size()
 	for _, earlier := range c.answers { // they are stored together
@@ -332,7 +332,7 @@ func (c *Context) announceAnswers() error {
 		first.Public = c.cancelDeferral() && c.wouldBePublic(&first) && c.rt.storesAllAnnouncements()
 		c.deferIfCommitWaits(&first)
 	}
-	return c.After(answerer, 0, first, TimerKey(first.key))
+	return c.setTimerAfter(answerer, 0, first, TimerKey(first.key))
 }
 
 // follow makes the announcement come after a first answer of the given type. Type 0 means that there is no answer.
@@ -349,6 +349,6 @@ func harmless(h *handler) { h.policy.Harmless = true }
 
 // registerAnnouncer registers the functions that send announcements.
 func (b *Bot) registerAnnouncer() {
-	OnTimer(b, announcer, (*Context).send, Retries(announceRetries, time.Second), InOrder(ByChannel), harmless)
-	OnTimer(b, answerer, (*Context).send, Retries(announceRetries, time.Second), InOrder(Unordered), harmless)
+	onTimer(b, announcer, (*Context).send, Retries(announceRetries, time.Second), InOrder(ByChannel), harmless)
+	onTimer(b, answerer, (*Context).send, Retries(announceRetries, time.Second), InOrder(Unordered), harmless)
 }

@@ -72,7 +72,6 @@ type Bot struct {
 
 	onError      func(*Interaction, error) error // nil for the usual message
 	hideErrors   bool                            // OnError(nil) was called
-	slashGroups  map[string]*Group               // the group that has defined each slash command, by name
 	groups       []*Group                        // the groups in which something is registered
 	userInstalls bool                            // a command has the option UserInstall
 

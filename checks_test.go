@@ -94,9 +94,7 @@ func TestValuesHoldWhateverDiscordLetsThrough(t *testing.T) {
 func TestChecks(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		const ban = dgo.PermissionBanMembers
-		suggest := func(i *botnode.Interaction) error {
-			return i.Choices(dgo.AutocompleteChoiceString{Name: "secret", Value: "secret"})
-		}
+		suggest := func(*botnode.Interaction, string) ([]string, error) { return []string{"secret"}, nil }
 		done := func(i *botnode.Interaction) error { return i.Reply("done") }
 		tb := simbot.Start(t, func() *botnode.Bot {
 			bot := botnode.New()
@@ -112,17 +110,10 @@ func TestChecks(t *testing.T) {
 			mod.Component("ban", done)
 			botnode.Slash(mod, "never", "x", replyDone,
 				botnode.Check(func(*botnode.Interaction) error { return botnode.UserError("Not today.") }))
-			bot.With(botnode.OwnerOnly()).Command(dgo.SlashCommandCreate{
-				Name: "admin", Description: "x", Options: []dgo.ApplicationCommandOption{
-					dgo.ApplicationCommandOptionSubCommand{
-						Name: "get", Description: "x", Options: []dgo.ApplicationCommandOption{
-							dgo.ApplicationCommandOptionString{Name: "key", Description: "x", Autocomplete: true},
-						},
-					},
-				},
-			}, nil)
-			bot.Autocomplete("admin/get", suggest)
-			bot.Subcommand("admin/get", done)
+			admin := bot.Group("admin", "x", botnode.OwnerOnly())
+			botnode.Slash(admin, "get", "x", func(i *botnode.Interaction, _ struct{ Key *string }) error {
+				return done(i)
+			}, botnode.Complete("key", suggest))
 			return bot
 		})
 		user, mod, owner := tb.Member(0), tb.Member(ban), tb.AppOwner()

@@ -156,7 +156,7 @@ func TestTimerHandle(t *testing.T) {
 		n.must(count.After(store, time.Hour, 7, TimerKey("later")))
 		n.say("cancel")
 		wait.Until(t, "no timer is left", func() bool {
-			left, err := store.Timers("count", "")
+			left, err := store.timers("count", "")
 			return err == nil && len(left) == 0
 		})
 	})
@@ -261,16 +261,16 @@ func TestTimersOfAnotherVersion(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		type before struct{ Coins int }
 		type after struct{ Amount int }
-		register := func(b *Bot) { OnTimer(b, "pay", func(*Context, before) error { return nil }) }
+		register := func(b *Bot) { onTimer(b, "pay", func(*Context, before) error { return nil }) }
 		n := startNoted(t, func(_ *noted, b *Bot) { register(b) })
-		n.must(n.bot.Store(n.ctx).After("pay", time.Hour, before{7}))
+		n.must(n.bot.Store(n.ctx).setTimerAfter("pay", time.Hour, before{7}))
 		for range timerPageSize {
-			n.must(n.bot.Store(n.ctx).After("pay", 24*time.Hour, before{7}))
+			n.must(n.bot.Store(n.ctx).setTimerAfter("pay", 24*time.Hour, before{7}))
 		}
 
 		n.Kill("joe")
 		register = func(b *Bot) {
-			OnTimer(b, "pay", func(_ *Context, v after) error {
+			onTimer(b, "pay", func(_ *Context, v after) error {
 				t.Errorf("it runs with %+v", v)
 				return nil
 			})

@@ -34,7 +34,8 @@ import (
 //	default:"10"                the value if the option is left out; "" for the zero value
 //
 // f gets only values that fit the tags. If a value doesn't fit, the user is told what is wrong, as by [UserError]. Like
-// all registrations, Slash panics on a programming error, such as an unknown tag.
+// all registrations, Slash panics on a programming error, such as an unknown tag, or on a definition that Discord would
+// refuse. The cluster's leader sends the definition to Discord: see [Bot.CommandsIn].
 func Slash[T any](in Registrar, name, description string, f func(*Interaction, T) error, opts ...Option) {
 	g := in.With().child(name, description, opts)
 	if f == nil {
@@ -53,11 +54,12 @@ func Slash[T any](in Registrar, name, description string, f func(*Interaction, T
 		}
 		return f(i, values)
 	})
-	r.bounded = true
 	path := strings.Join(g.path(), "/")
 	g.bot.routes().Command(dgo.ApplicationCommandTypeSlash, path, r)
 	if all := g.settings().completions; len(all) > 0 {
-		g.bot.Autocomplete(path, func(i *Interaction) error { return i.complete(all) })
+		completing := g.bot.With().route(func(i *Interaction) error { return i.complete(all) })
+		completing.completes = path
+		g.bot.routes().Autocomplete(path, completing)
 	}
 }
 
@@ -118,13 +120,22 @@ func contextMenu[T any](
 	if f == nil {
 		panic(fmt.Errorf("botnode: command %q has no handler function", def.CommandName()))
 	}
-	g.Command(def, func(i *Interaction) error {
+	name := def.CommandName()
+	if g.named() != nil {
+		panic(fmt.Errorf("botnode: command %q can't be a subcommand of %s: use botnode.Slash", name, g.title()))
+	}
+	if len(g.settings().completions) > 0 {
+		panic(fmt.Errorf("botnode: command %q: the Complete option works only for commands added with botnode.Slash",
+			name))
+	}
+	g.define(def, 0)
+	g.bot.routes().Command(def.Type(), name, g.route(func(i *Interaction) error {
 		var target T
 		if err := read(i, &target); err != nil {
 			return err
 		}
 		return f(i, target)
-	})
+	}))
 }
 
 // Localize translates the names and descriptions of commands, of their options and of their choices. texts maps each
@@ -243,34 +254,14 @@ func (i *Interaction) complete(all []completion) error {
 		if err != nil {
 			return err
 		}
-		return i.Choices(choices...)
+		return i.suggest(choices...)
 	}
-	return i.Choices()
+	return i.suggest()
 }
 
 // InteractionsHandler is the name of the handler that runs all commands, components, modals and autocompletions. The
 // journal knows them as this one handler, however many commands the bot has.
 const InteractionsHandler = "interactions"
-
-// Command registers an application command, and f to handle it. The cluster's leader sends the definition to Discord:
-// see [Bot.CommandsIn]. For a command with subcommands, f is nil, and [Bot.Subcommand] registers the functions. To give
-// a command options, use [Bot.With].
-//
-// Like all registrations, Command panics on a programming error, or on a definition that Discord would refuse, such as
-// two commands of one name, a name with capitals, two options of one name, or more than 25 choices.
-//
-// Deprecated: Use [Slash], [UserCommand] or [MessageCommand]. [Customize] sets any field of a slash command.
-func (b *Bot) Command(def dgo.ApplicationCommandCreate, f func(*Interaction) error) {
-	b.With().Command(def, f)
-}
-
-// Subcommand registers the function of a subcommand by its path, such as "config/set" or "config/roles/add". Register
-// its command first.
-//
-// Deprecated: Use [Slash] in a [Bot.Group].
-func (b *Bot) Subcommand(path string, f func(*Interaction) error) {
-	b.With().Subcommand(path, f)
-}
 
 // Component registers a function for the message components whose custom_id
 // matches a pattern such as "vote/{poll}/{choice}". Slashes separate segments. A
@@ -285,16 +276,6 @@ func (b *Bot) Component(pattern string, f func(*Interaction) error) {
 // as for Component.
 func (b *Bot) Modal(pattern string, f func(*Interaction) error) {
 	b.With().Modal(pattern, f)
-}
-
-// Autocomplete registers a function that completes the options of a slash
-// command, by the command's path. It runs only for users who pass the command's checks.
-//
-// Deprecated: Use [Complete], an option of [Slash].
-func (b *Bot) Autocomplete(path string, f func(*Interaction) error) {
-	r := b.With().route(f)
-	r.completes = path
-	b.routes().Autocomplete(path, r)
 }
 
 // Unrouted registers the function for interactions that no other function is registered for. These are the components
@@ -320,7 +301,6 @@ func (b *Bot) CommandsIn(guilds ...snowflake.ID) {
 func (b *Bot) routes() *routes.Table[*route] {
 	if b.router == nil {
 		b.router = routes.New[*route]()
-		b.slashGroups = make(map[string]*Group)
 		b.routerMiddleware = len(b.middleware)
 		OnRaw(b, InteractionsHandler, discord.EventInteractionCreate, b.route)
 	}
@@ -356,7 +336,7 @@ func (b *Bot) route(c *Context) error {
 	if r, found := b.router.Find(c.Raw()); found {
 		c.command = r.Name
 		i.vars = r.Vars
-		if err := b.router.CheckOptions(e.Interaction, !r.Do.bounded); err != nil && !b.SkipVersionChecks {
+		if err := b.router.CheckOptions(e.Interaction); err != nil && !b.SkipVersionChecks {
 			return b.outdated(i, err)
 		}
 		return r.Do.run(i)
@@ -387,7 +367,7 @@ func (b *Bot) leavesToOtherHandlers(raw []byte) bool {
 func replyUnknown(i *Interaction) error {
 	switch i.Interaction.(type) {
 	case dgo.AutocompleteInteraction:
-		return i.Choices()
+		return i.suggest()
 	case dgo.ApplicationCommandInteraction:
 		return i.RespondEphemeral("This command isn't available. It may have just changed: try again in a minute.")
 	case dgo.ComponentInteraction, dgo.ModalSubmitInteraction:

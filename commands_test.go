@@ -33,32 +33,18 @@ func TestRegistrationsThatCannotBeMeantPanic(t *testing.T) {
 	t.Parallel()
 	nop := func(*Interaction) error { return nil }
 	raw := func(*Context) error { return nil }
-	config := dgo.SlashCommandCreate{Name: "config", Description: "Settings", Options: []dgo.ApplicationCommandOption{
-		dgo.ApplicationCommandOptionSubCommand{Name: "set", Description: "x"},
-		dgo.ApplicationCommandOptionSubCommandGroup{Name: "roles", Description: "x", Options: []dgo.ApplicationCommandOptionSubCommand{{Name: "add", Description: "x"}}},
-	}}
+	none := nothing[struct{}]
 	with := func(options ...dgo.ApplicationCommandOption) func(*Bot) {
 		return func(b *Bot) {
-			b.Command(dgo.SlashCommandCreate{Name: "ban", Description: "x", Options: options}, nop)
+			Slash(b, "ban", "x", none, Customize(func(c *dgo.SlashCommandCreate) { c.Options = options }))
 		}
 	}
 	who := dgo.ApplicationCommandOptionUser{Name: "who", Description: "x", Required: true}
 	days := dgo.ApplicationCommandOptionInt{Name: "days", Description: "x"}
 	for what, f := range map[string]func(*Bot){
-		"duplicate command name": func(b *Bot) { b.Command(config, nil); b.Command(config, nil) },
-		"needs a name":           func(b *Bot) { b.Command(dgo.SlashCommandCreate{}, nop) },
-		"no registered command":  func(b *Bot) { b.Subcommand("config/set", nop) },
-		`"config/get"`:           func(b *Bot) { b.Command(config, nil); b.Subcommand("config/get", nop) },
-		"already has a handler":  func(b *Bot) { b.Command(config, nil); b.Subcommand("config/set", nop); b.Subcommand("config/set", nop) },
-		"match the same":         func(b *Bot) { b.Modal("a/{x}", nop); b.Modal("a/{y}", nop) },
-		"must not be empty":      func(b *Bot) { b.Modal("", nop) },
-		"or subcommand is named": func(b *Bot) { b.Autocomplete("config", nop) },
-		"already has an autocomplete": func(b *Bot) {
-			b.Command(config, nil)
-			b.Autocomplete("config/set", nop)
-			b.Autocomplete("config/set", nop)
-		},
-		"duplicate handler name ":                               func(b *Bot) { OnRaw(b, InteractionsHandler, "READY", raw); b.Component("a", nop) },
+		"match the same":          func(b *Bot) { b.Modal("a/{x}", nop); b.Modal("a/{y}", nop) },
+		"must not be empty":       func(b *Bot) { b.Modal("", nop) },
+		"duplicate handler name ": func(b *Bot) { OnRaw(b, InteractionsHandler, "READY", raw); b.Component("a", nop) },
 		`/ban option "Who": name must be lower case: use "who"`: with(dgo.ApplicationCommandOptionUser{Name: "Who", Description: "x"}),
 		`/ban option "who" needs a description`:                 with(dgo.ApplicationCommandOptionUser{Name: "who"}),
 		`"who" must come before optional "days"`:                with(days, who),
@@ -72,14 +58,13 @@ func TestRegistrationsThatCannotBeMeantPanic(t *testing.T) {
 		`unknown event "NEW"`:          func(b *Bot) { OnRaw(b, "a", "NEW", raw) },
 		`handler "a" has no func`:      func(b *Bot) { OnRaw(b, "a", "READY", nil) },
 		`handler "b" has no func`:      func(b *Bot) { On[gateway.EventMessageCreate](b, "b", nil) },
-		`use "hello"`:                  func(b *Bot) { b.Command(dgo.SlashCommandCreate{Name: "Hello", Description: "x"}, nop) },
-		"without spaces":               func(b *Bot) { b.Command(dgo.SlashCommandCreate{Name: "hel lo", Description: "x"}, nop) },
-		"needs a description":          func(b *Bot) { b.Command(dgo.SlashCommandCreate{Name: "hello"}, nop) },
+		`use "hello"`:                  func(b *Bot) { Slash(b, "Hello", "x", none) },
+		"without spaces":               func(b *Bot) { Slash(b, "hel lo", "x", none) },
+		"needs a description":          func(b *Bot) { Slash(b, "hello", "", none) },
 		"longer than 100": func(b *Bot) {
-			b.Command(dgo.SlashCommandCreate{Name: "hello", Description: strings.Repeat("ä", 101)}, nop)
+			Slash(b, "hello", strings.Repeat("ä", 101), none)
 		},
-		`"hello" has no handler`:  func(b *Bot) { b.Command(dgo.SlashCommandCreate{Name: "hello", Description: "x"}, nil) },
-		`"who is" has no handler`: func(b *Bot) { b.Command(dgo.UserCommandCreate{Name: "who is"}, nil) },
+		`"who is" has no handler`: func(b *Bot) { UserCommand[dgo.User](b, "who is", nil) },
 	} {
 		if got := panics(func() { f(New()) }); !strings.Contains(got, what) {
 			t.Errorf("%q: %q", what, got)
@@ -87,12 +72,8 @@ func TestRegistrationsThatCannotBeMeantPanic(t *testing.T) {
 	}
 	if got := panics(func() {
 		b := New()
-		b.Command(config, nil)
-		b.Subcommand("config/set", nop)
-		b.Subcommand("config/roles/add", nop)
-		b.Autocomplete("config/roles/add", nop)
-		b.Command(dgo.UserCommandCreate{Name: "Who is"}, nop)
-		b.Command(dgo.SlashCommandCreate{Name: "größe_สวัสดี", Description: strings.Repeat("ä", 100)}, nop)
+		UserCommand(b, "Who is", nothing[dgo.User])
+		Slash(b, "größe_สวัสดี", strings.Repeat("ä", 100), none)
 		OnRaw(b, "a", "NEW", raw, Upcoming())
 		with(who, days)(b)
 	}); got != "" {
@@ -144,9 +125,7 @@ func TestOptionsGoIntoTheDefinition(t *testing.T) {
 	Slash(shop, "close", "C", nothing[struct{}], Requires(dgo.PermissionAdministrator))
 	Slash(stock.With(OwnerOnly()), "drop", "D", nothing[struct{}])
 	UserCommand(german, "shop", nothing[dgo.Member], GuildOnly())
-	own := &dgo.MessageCommandCreate{Name: "tea", NameLocalizations: map[dgo.Locale]string{dgo.LocaleGerman: "Chai"},
-		Contexts: []dgo.InteractionContextType{dgo.InteractionContextTypeBotDM}}
-	german.With(GuildOnly()).Command(own, func(*Interaction) error { return nil })
+	MessageCommand(german.With(GuildOnly()), "tea", nothing[dgo.Message])
 
 	want := []string{
 		`{"type":1,"name":"shop","name_localizations":{"de":"laden"},"description":"S","options":[` +
@@ -157,7 +136,7 @@ func TestOptionsGoIntoTheDefinition(t *testing.T) {
 			`{"type":1,"name":"drop","description":"D"}]},{"type":1,"name":"close","description":"C"}],` +
 			`"default_member_permissions":"6","contexts":[0],"nsfw":true}`,
 		`{"type":2,"name":"shop","name_localizations":{"de":"laden"},"contexts":[0]}`,
-		`{"type":3,"name":"tea","name_localizations":{"de":"Chai"},"contexts":[1]}`,
+		`{"type":3,"name":"tea","name_localizations":{"de":"Tee"},"contexts":[0]}`,
 	}
 	got, err := json.Marshal(b.router.Defined)
 	if want := "[" + strings.Join(want, ",") + "]"; err != nil || string(got) != want {
@@ -223,10 +202,7 @@ func TestEachCommandHasItsPolicy(t *testing.T) {
 		Complete("to", noSuggestions[string]))
 	g.Component("move/{to}", nop)
 	UserCommand(b, "old", nothing[dgo.User])
-	b.With(Retries(0, 0)).Command(dgo.SlashCommandCreate{Name: "old", Description: "x",
-		Options: []dgo.ApplicationCommandOption{dgo.ApplicationCommandOptionSubCommand{Name: "a", Description: "x"}},
-	}, nil)
-	b.With(AnyAge()).Subcommand("old/a", nop)
+	Slash(b.Group("old", "x", Retries(0, 0)), "a", "x", nothing[struct{}], AnyAge())
 	b.SetOptions(InteractionsHandler, Retries(2, 0))
 
 	rt := newRuntime(b, "default")
@@ -306,11 +282,11 @@ func TestOneUserInstallKeepsOtherCommandsInGuilds(t *testing.T) {
 func TestCheckHierarchy(t *testing.T) {
 	t.Parallel()
 	n := startNoted(t, func(n *noted, b *Bot) {
-		check := dgo.SlashCommandCreate{Name: "check", Description: "-", Options: []dgo.ApplicationCommandOption{
-			dgo.ApplicationCommandOptionUser{Name: "user", Description: "-"},
-			dgo.ApplicationCommandOptionString{Name: "id", Description: "-"},
-		}}
-		b.Command(check, func(i *Interaction) error {
+		type options struct {
+			User *dgo.User
+			ID   *string
+		}
+		Slash(b, "check", "-", func(i *Interaction, _ options) error {
 			target := i.Options().User("user").ID
 			if target == 0 {
 				target = snowflake.MustParse(i.Options().String("id"))
@@ -320,7 +296,7 @@ func TestCheckHierarchy(t *testing.T) {
 			}
 			return n.note(i.ID(), i.CheckHierarchy(target))
 		})
-		b.LateInteractions(InteractionsHandler)
+		b.SetOptions(InteractionsHandler, AnyAge())
 	})
 	if n.bot.intents().Has(discord.IntentGuildMembers) {
 		t.Fatal("the bot hears of members")

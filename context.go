@@ -116,11 +116,6 @@ func decodeAs[E gateway.EventData](c *Context) (E, error) {
 // deletion it is a list of messages, and for an update of a guild's emojis or stickers the list of those.
 func (c *Context) Before() []byte { return c.entry.Before }
 
-// Guild returns the event's guild, 0 if it has none.
-//
-// Deprecated: Use [Context.Origin], whose Guild has the type that the cache and disgo take.
-func (c *Context) Guild() discord.Snowflake { return c.entry.Guild }
-
 // Shard returns the shard that the event came from, and the number of shards.
 func (c *Context) Shard() (index, total int) {
 	return int(c.entry.Shard.Index), int(c.entry.Shard.Layout)
@@ -212,21 +207,7 @@ func (c *Context) Reply(content string) error {
 	if channel == 0 {
 		return ErrNoChannel
 	}
-	return c.Send(discord.Snowflake(channel), content)
-}
-
-// SendIn sends a message to a channel, given its ID in disgo's type.
-//
-// Deprecated: Use [Context.SendMessage] with [Text].
-func (c *Context) SendIn(channel snowflake.ID, content string) error {
-	return c.Send(discord.Snowflake(channel), content)
-}
-
-// Send is [Context.SendIn] for an id of botnode's own type.
-//
-// Deprecated: Use [Context.SendMessage] with [Text].
-func (c *Context) Send(channel discord.Snowflake, content string) error {
-	return c.api.Send(channel, content)
+	return c.api.Send(discord.Snowflake(channel), content)
 }
 
 // Origin says where an event happened, and who caused it. The ids have the type that disgo, the

@@ -43,7 +43,7 @@ func (c *Context) send(a announcement) error {
 	next := a.Next[0]
 	next.Next = a.Next[1:]
 	next.follow(dgo.InteractionResponseTypeCreateMessage)
-	return c.After(answerer, 0, next, TimerKey(c.timerKey()))
+	return c.setTimerAfter(answerer, 0, next, TimerKey(c.timerKey()))
 }
 
 // timerKey returns the key of the timer that is being run.

@@ -16,6 +16,7 @@ import (
 	"github.com/botnode/botnode/cli/dev"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/untyped"
 )
 
 var errorID = regexp.MustCompile(`\d+-[0-9a-f]{4}`)
@@ -23,7 +24,7 @@ var errorID = regexp.MustCompile(`\d+-[0-9a-f]{4}`)
 // reminder is a bot with a command that has options, and a button and a menu in its answer.
 func reminder() cli.Program {
 	b := botnode.New()
-	b.Command(dgo.SlashCommandCreate{Name: "remind", Description: "Remind me", Options: []dgo.ApplicationCommandOption{
+	untyped.Slash(b, dgo.SlashCommandCreate{Name: "remind", Description: "Remind me", Options: []dgo.ApplicationCommandOption{
 		dgo.ApplicationCommandOptionString{Name: "what", Description: "Of what", Required: true},
 		dgo.ApplicationCommandOptionInt{Name: "hours", Description: "In how many hours"},
 		dgo.ApplicationCommandOptionUser{Name: "whom", Description: "Somebody else"},
@@ -38,7 +39,7 @@ func reminder() cli.Program {
 			dgo.NewActionRow(dgo.NewStringSelectMenu("when", "When?", dgo.NewStringSelectMenuOption("Tomorrow", "1d"), dgo.NewStringSelectMenuOption("In a week", "7d"))),
 		}})
 	})
-	b.Command(dgo.SlashCommandCreate{Name: "break", Description: "Fails"}, func(*botnode.Interaction) error { panic("broken") })
+	botnode.Slash(b, "break", "Fails", func(*botnode.Interaction, struct{}) error { panic("broken") })
 	b.Component("later/{id}", func(i *botnode.Interaction) error { return i.Reply("later than " + i.Var("id")) })
 	return botnode.Program(b)
 }
@@ -85,18 +86,16 @@ func TestDevIsLikeDiscord(t *testing.T) {
 // showcase is a bot that answers in each way that dev has to show.
 func showcase() cli.Program {
 	b := botnode.New()
-	b.Command(dgo.SlashCommandCreate{Name: "me", Description: "Who am I"}, func(i *botnode.Interaction) error {
+	botnode.Slash(b, "me", "Who am I", func(i *botnode.Interaction, _ struct{}) error {
 		may := func(p dgo.Permissions) bool { return i.Member() != nil && i.Member().Permissions.Has(p) }
 		return i.Reply(fmt.Sprintf("%s admin=%v bans=%v app=%v", i.Locale().Code(), may(dgo.PermissionAdministrator),
 			may(dgo.PermissionBanMembers), sim.ID(i.User().ID) == sim.OwnerID))
 	})
-	german := func(name string) map[dgo.Locale]string { return map[dgo.Locale]string{dgo.LocaleGerman: name} }
-	b.Command(dgo.SlashCommandCreate{
-		Name: "card", NameLocalizations: german("karte"), Description: "A card",
-		Options: []dgo.ApplicationCommandOption{dgo.ApplicationCommandOptionString{
-			Name: "of", NameLocalizations: german("von"), Description: "Of what", Autocomplete: true,
-		}},
-	}, func(i *botnode.Interaction) error {
+	german := botnode.Localize(dgo.LocaleGerman, map[string]string{"card": "karte", "of": "von"})
+	type card struct {
+		Of *string `desc:"Of what"`
+	}
+	botnode.Slash(b, "card", "A card", func(i *botnode.Interaction, _ card) error {
 		if err := i.KV().Put("cards", []byte("1")); err != nil {
 			return err
 		}
@@ -105,10 +104,9 @@ func showcase() cli.Program {
 			Files:      []*dgo.File{dgo.NewFile("rank.txt", "", strings.NewReader("seven"))},
 			Components: []dgo.LayoutComponent{dgo.NewActionRow(dgo.NewPrimaryButton("Rename", "rename"))},
 		})
-	})
-	b.Autocomplete("card", func(i *botnode.Interaction) error {
-		return i.Choices(dgo.AutocompleteChoiceString{Name: i.Completing().String("of") + "a", Value: "1"})
-	})
+	}, german, botnode.Complete("of", func(_ *botnode.Interaction, typed string) ([]string, error) {
+		return []string{typed + "a"}, nil
+	}))
 	b.Component("rename", func(i *botnode.Interaction) error {
 		return i.Modal(dgo.ModalCreate{CustomID: "name", Title: "New name", Components: []dgo.LayoutComponent{
 			dgo.NewLabel("Name", dgo.NewShortTextInput("text")),
@@ -118,12 +116,11 @@ func showcase() cli.Program {
 		text := i.Submitted().Text("text")
 		return i.UpdateMessage(dgo.MessageUpdate{Content: &text, Components: &[]dgo.LayoutComponent{}})
 	})
-	b.Command(dgo.UserCommandCreate{Name: "Open ticket"}, func(i *botnode.Interaction) error {
+	botnode.UserCommand(b, "Open ticket", func(i *botnode.Interaction, user dgo.User) error {
 		api, err := i.REST()
 		if err != nil {
 			return err
 		}
-		user := i.Interaction.(dgo.ApplicationCommandInteraction).UserCommandInteractionData().TargetUser()
 		if _, err = api.CreateGuildChannel(*i.GuildID(), dgo.GuildTextChannelCreate{Name: user.Username}); err != nil {
 			return err
 		}

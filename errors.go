@@ -200,7 +200,7 @@ func (b *Bot) OnRefused(f func(*Context, Refusal) error, opts ...Option) {
 	if f == nil {
 		panic(errors.New("botnode: OnRefused: function is nil"))
 	}
-	OnTimer(b, refusalListener, func(c *Context, r storedRefusal) error {
+	onTimer(b, refusalListener, func(c *Context, r storedRefusal) error {
 		if r.Announced != nil {
 			r.Message = &r.Announced.MessageCreate
 		}

@@ -61,33 +61,6 @@ func (g *Group) Group(name, description string, opts ...Option) *Group {
 	return inner
 }
 
-// Command is [Bot.Command] with the group's options. The options also apply to the command's subcommands.
-//
-// Deprecated: Use [Slash], [UserCommand] or [MessageCommand]. [Customize] sets any field of a slash command.
-func (g *Group) Command(def dgo.ApplicationCommandCreate, f func(*Interaction) error) {
-	name := def.CommandName()
-	if g.named() != nil {
-		panic(fmt.Errorf("botnode: command %q can't be a subcommand of %s: use botnode.Slash", name, g.title()))
-	}
-	if len(g.settings().completions) > 0 {
-		panic(fmt.Errorf("botnode: command %q: the Complete option works only for commands added with botnode.Slash: "+
-			"use Bot.Autocomplete instead", name))
-	}
-	g.define(def, f != nil, 0)
-	if f != nil {
-		g.bot.routes().Command(def.Type(), name, g.route(f))
-	}
-}
-
-// Subcommand is [Bot.Subcommand] with the group's options, after those of the subcommand's command.
-//
-// Deprecated: Use [Slash] in a [Bot.Group].
-func (g *Group) Subcommand(path string, f func(*Interaction) error) {
-	r := g.route(f)
-	r.inherit(g.bot.definedIn(path))
-	g.bot.routes().Subcommand(path, r)
-}
-
 // Component is [Bot.Component] with the group's options.
 func (g *Group) Component(pattern string, f func(*Interaction) error) {
 	g.bot.routes().Component(pattern, g.route(f))
@@ -146,7 +119,7 @@ func (g *Group) publish() {
 	above := g.parent.named()
 	if above == nil {
 		def := dgo.SlashCommandCreate{Name: g.name, Description: g.description, Options: slices.Clone(g.options)}
-		g.position = g.define(def, true, g.position)
+		g.position = g.define(def, g.position)
 		return
 	}
 	h := g.settings()
@@ -181,7 +154,7 @@ func (g *Group) asOption() dgo.ApplicationCommandOption {
 // define adds a command to the definitions that are sent to Discord, after applying the group's options to it. It
 // returns the command's position, which is 1 + its index. If position isn't 0, the command at that position is replaced
 // instead.
-func (g *Group) define(def dgo.ApplicationCommandCreate, hasFunction bool, position int) int {
+func (g *Group) define(def dgo.ApplicationCommandCreate, position int) int {
 	table := g.bot.routes()
 	def = g.settings().amend(def)
 	g.noteUse(forCommand)
@@ -190,7 +163,7 @@ func (g *Group) define(def dgo.ApplicationCommandCreate, hasFunction bool, posit
 	if position > 0 {
 		others = nil
 	}
-	if err := commands.Check(def, hasFunction, others); err != nil {
+	if err := commands.Check(def, others); err != nil {
 		panic(err)
 	}
 	if position > 0 {
@@ -200,15 +173,8 @@ func (g *Group) define(def dgo.ApplicationCommandCreate, hasFunction bool, posit
 	table.Define(def)
 	if def.Type() == dgo.ApplicationCommandTypeSlash {
 		g.noteUse(forSlash)
-		g.bot.slashGroups[def.CommandName()] = g
 	}
 	return len(table.Defined)
-}
-
-// definedIn returns the group that has defined the slash command of a path such as "config/set", or nil.
-func (b *Bot) definedIn(path string) *Group {
-	name, _, _ := strings.Cut(path, "/")
-	return b.slashGroups[name]
 }
 
 // route is the function of a command, a component, a modal or an autocompletion, with its options.
@@ -216,7 +182,6 @@ type route struct {
 	run       func(*Interaction) error // with its middleware, checks and limits
 	groups    []*Group                 // whose options apply, the outermost first
 	completes string                   // for an autocompletion, the path of its command
-	bounded   bool                     // run checks the bounds of the options itself
 	site      stack.Stack              // where it was registered
 }
 
@@ -253,13 +218,6 @@ func (g *Group) route(f func(*Interaction) error) *route {
 	})}
 }
 
-// inherit puts the options of g before the route's own. No group counts twice.
-func (r *route) inherit(g *Group) {
-	outer := g.chain()
-	own := slices.DeleteFunc(r.groups, func(g *Group) bool { return slices.Contains(outer, g) })
-	r.groups = append(outer, own...)
-}
-
 // handlerFor returns the named handler with the options that apply to an entry, or nil if there is no such handler. For
 // an interaction, the result is a copy of InteractionsHandler with the options of the command, component or modal.
 func (b *Bot) handlerFor(e *fsm.Entry, name string) *handler {
@@ -276,12 +234,8 @@ func (b *Bot) handlerFor(e *fsm.Entry, name string) *handler {
 	}
 	// An autocompletion gets its command's checks, since suggestions may reveal what the checks protect. It gets none
 	// of the other options, because suggestions are asked for at each keystroke, and must not wait.
-	groups := b.definedIn(r.Do.completes).chain()
-	if command := b.router.Slash(r.Do.completes); command != nil {
-		groups = command.groups
-	}
 	completing := *h
-	completing.checks = h.with(groups).checks
+	completing.checks = h.with(b.router.Slash(r.Do.completes).groups).checks
 	return &completing
 }
 

@@ -122,15 +122,6 @@ func Upcoming() Option { return func(h *handler) { h.upcoming = true } }
 // valid. Once Discord reports that the interaction has expired, no handler is retried.
 func AnyAge() Option { return func(h *handler) { h.anyAge = true } }
 
-// LateInteractions sets the option AnyAge on handlers that are already registered.
-//
-// Deprecated: Use [AnyAge], at the registration or with [Bot.SetOptions].
-func (b *Bot) LateInteractions(handlers ...string) {
-	for _, name := range handlers {
-		b.SetOptions(name, AnyAge())
-	}
-}
-
 // SetOptions gives options to a handler that is registered already. All commands, components and modals together are
 // the handler named [InteractionsHandler], so the options of that handler are the defaults for all of them.
 func (b *Bot) SetOptions(handler string, opts ...Option) {
@@ -169,16 +160,6 @@ const (
 // InOrder gives the handler an order of its own. It then waits only for handlers
 // with the same order.
 func InOrder(o Order) Option { return func(h *handler) { h.order = &o } }
-
-// OrderHandlers is InOrder for handlers that are registered already, by name. All
-// commands, components and modals are the one named [InteractionsHandler].
-//
-// Deprecated: Use [InOrder], at the registration or with [Bot.SetOptions].
-func (b *Bot) OrderHandlers(o Order, names ...string) {
-	for _, name := range names {
-		b.SetOptions(name, InOrder(o))
-	}
-}
 
 // handler is a function that is registered under a name, with its options.
 type handler struct {

@@ -63,7 +63,7 @@ func TestOrderOfHandlers(t *testing.T) {
 	OnRaw(b, "usual", "MESSAGE_CREATE", nothing)
 	OnRaw(b, "own", "MESSAGE_CREATE", nothing, InOrder(Unordered))
 	OnRaw(b, "named", "MESSAGE_CREATE", nothing)
-	b.OrderHandlers(ByUser, "named")
+	b.SetOptions("named", InOrder(ByUser))
 	b.Order = ByGuild
 	rt := newRuntime(b, "default")
 	for name, want := range map[string]protocol.Order{"usual": protocol.OrderGuild, "own": protocol.OrderNone, "named": protocol.OrderUser} {
@@ -76,7 +76,7 @@ func TestOrderOfHandlers(t *testing.T) {
 			t.Error("a handler that there isn't got an order")
 		}
 	}()
-	b.OrderHandlers(ByUser, "nobody")
+	b.SetOptions("nobody", InOrder(ByUser))
 }
 
 // Interactions that are too old to be answered don't reach handlers that
@@ -95,7 +95,7 @@ func TestLateInteractionsAreSkipped(t *testing.T) {
 			ran = append(ran, "talk")
 			return nil
 		})
-		b.LateInteractions("patient")
+		b.SetOptions("patient", AnyAge())
 		rt := newRuntime(b, "default")
 		turn := func(event, handler string, age time.Duration, begun bool) shard.Outcome {
 			return rt.Handle(t.Context(), shard.Delivery{Handler: handler, Repeat: begun, Entry: &fsm.Entry{

@@ -371,10 +371,8 @@ func (i *Interaction) Modal(m dgo.ModalCreate) error {
 	return nil
 }
 
-// Choices answers an autocompletion with at most 25 choices.
-//
-// Deprecated: Use [Complete], whose function returns the choices.
-func (i *Interaction) Choices(choices ...dgo.AutocompleteChoice) error {
+// suggest answers an autocompletion with at most 25 choices.
+func (i *Interaction) suggest(choices ...dgo.AutocompleteChoice) error {
 	if choices == nil {
 		choices = []dgo.AutocompleteChoice{} // null isn't a list
 	}

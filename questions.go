@@ -181,7 +181,7 @@ func (c *Context) ask(name string, q Question, value any, to func(snowflake.ID, 
 	a.Question = open.ID
 	open.Sent = fsm.TimerKey(a.function, a.key)
 	opts := []TimerOption{TimerKey(key), inChannel(q.Channel), forUser(q.User)}
-	if err := c.After(questionTimer, max(within, time.Millisecond), open, opts...); err != nil {
+	if err := c.setTimerAfter(questionTimer, max(within, time.Millisecond), open, opts...); err != nil {
 		return err
 	}
 	return c.announce(a)
@@ -220,7 +220,7 @@ func (b *Bot) listenForAnswers(clicks bool) {
 	defer func() { b.middleware = around }()
 	if b.questions == nil {
 		b.questions = make(map[string]*answerFunction)
-		OnTimer(b, questionTimer, func(c *Context, _ struct{}) error {
+		onTimer(b, questionTimer, func(c *Context, _ struct{}) error {
 			return c.runAnswer(jsonscan.Get(c.entry.Raw, "value"), Answer{})
 		})
 	}

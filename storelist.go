@@ -3,14 +3,10 @@ package botnode
 import (
 	"context"
 	"iter"
-	"log"
 	"maps"
 	"slices"
 
-	"go.uber.org/zap"
-
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/diagnostics/logthrottle"
 )
 
 // Range selects keys of the store. Keys are ordered by their bytes, so "10" comes before "9": pad numbers with zeros.
@@ -51,11 +47,6 @@ func (kv *KV) Range(r Range) iter.Seq2[string, []byte] {
 	}
 }
 
-// List is [KV.Range] over the keys with a prefix, in order of keys.
-//
-// Deprecated: Use [KV.Range].
-func (kv *KV) List(prefix string) iter.Seq2[string, []byte] { return kv.Range(Range{Prefix: prefix}) }
-
 // Range returns keys and their values, from one consistent snapshot. It fails if the node hasn't started, or doesn't
 // have the bot yet. The node can't apply log entries during the call, so read a large range in parts, with Limit and
 // From.
@@ -78,29 +69,6 @@ func (s *Store) Range(r Range) (items []Item, err error) {
 type Item struct {
 	Key   string
 	Value []byte
-}
-
-// Items returns the keys with a prefix and their values, in order of keys, from one consistent snapshot. It fails if
-// the node hasn't started, or doesn't have the bot yet.
-//
-// Deprecated: Use [Store.Range].
-func (s *Store) Items(prefix string) ([]Item, error) { return s.Range(Range{Prefix: prefix}) }
-
-// List is [Store.Items] without the error: a store that can't be read looks empty, and a warning is logged.
-//
-// Deprecated: Use [Store.Range].
-func (s *Store) List(prefix string) iter.Seq2[string, []byte] {
-	return func(yield func(string, []byte) bool) {
-		items, err := s.Items(prefix)
-		if err != nil {
-			s.warnUnread("Store.List can't read the store; use Store.Range to handle the error", err)
-		}
-		for _, item := range items {
-			if !yield(item.Key, item.Value) {
-				return
-			}
-		}
-	}
 }
 
 // KeyChange is a change of a key that [Store.Changes] reports.
@@ -138,36 +106,6 @@ func (s *Store) Changes(ctx context.Context, prefix string) iter.Seq2[KeyChange,
 			}
 		}
 	}
-}
-
-// Watch is [Store.Changes] but logs errors instead of yielding them. It ends with ctx, or at once if the node hasn't
-// started.
-//
-// Deprecated: Use [Store.Changes].
-func (s *Store) Watch(ctx context.Context, prefix string) iter.Seq[KeyChange] {
-	return func(yield func(KeyChange) bool) {
-		for change, err := range s.Changes(ctx, prefix) {
-			if err == nil && !yield(change) {
-				return
-			}
-			if err != nil && ctx.Err() == nil {
-				s.warnUnread("Store.Watch can't read the store; use Store.Changes to handle the error", err)
-			}
-		}
-	}
-}
-
-// warnUnread logs the error of a method that can't return it.
-func (s *Store) warnUnread(message string, err error) {
-	rt := s.bot.rt.Load()
-	at := logthrottle.Now()
-	if rt == nil { // without a node there is no logger, so use the standard one
-		log.Printf("%v: %s", err, message)
-		return
-	}
-	rt.warnings.Add(message, func(times int) {
-		rt.log().Warn(message, zap.String("code", "store_not_read"), zap.Error(err), zap.Int("times", times), at)
-	})
 }
 
 // watcher remembers what Changes has reported.

@@ -73,7 +73,7 @@ func TestNodesVoteWhileTheyOpen(t *testing.T) {
 				name := fmt.Sprintf("opened/%p", task)
 				_ = pause.Try(task, time.Millisecond, func() error { return task.Store().Put(name, nil) })
 				return pause.Until(task, func() bool {
-					items, _ := task.Store().Items("opened/")
+					items, _ := task.Store().Range(botnode.Range{Prefix: "opened/"})
 					return len(items) == 2
 				})
 			})

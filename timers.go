@@ -30,8 +30,8 @@ type TimerHandle[T any] struct{ function string }
 // [*Interaction], the change takes effect when the handler's writes commit. With a [*Store], it has taken effect when
 // the call returns.
 type TimerScope interface {
-	At(function string, t time.Time, value any, opts ...TimerOption) error
-	After(function string, d time.Duration, value any, opts ...TimerOption) error
+	setTimerAt(function string, t time.Time, value any, opts ...TimerOption) error
+	setTimerAfter(function string, d time.Duration, value any, opts ...TimerOption) error
 	cancelTimer(function, key string) (bool, error)
 }
 
@@ -54,19 +54,19 @@ func NewTimer[T any](b *Bot, name string, f func(*Context, T) error, opts ...Opt
 	if err := stored.CheckType(reflect.TypeFor[T]()); err != nil {
 		panic(fmt.Errorf("botnode: timer function %q: %w", name, err))
 	}
-	OnTimer(b, name, f, opts...)
+	onTimer(b, name, f, opts...)
 	return TimerHandle[T]{name}
 }
 
 // After schedules the function to run with value after d. With d = 0 it runs right after the commit. The timer fires
 // once, and its function is retried like any handler.
 func (h TimerHandle[T]) After(s TimerScope, d time.Duration, value T, opts ...TimerOption) error {
-	return s.After(h.function, d, value, opts...)
+	return s.setTimerAfter(h.function, d, value, opts...)
 }
 
 // At is After for a point in time. A time in the past means now.
 func (h TimerHandle[T]) At(s TimerScope, t time.Time, value T, opts ...TimerOption) error {
-	return s.At(h.function, t, value, opts...)
+	return s.setTimerAt(h.function, t, value, opts...)
 }
 
 // Cancel cancels the timer that was set with this [TimerKey]. If it returns true, the timer's function won't run, or,
@@ -78,14 +78,11 @@ func (h TimerHandle[T]) Cancel(s TimerScope, key string) (bool, error) {
 // Pending returns the timers that haven't fired and whose keys begin with a prefix, in the order of the keys, as this
 // node knows them.
 func (h TimerHandle[T]) Pending(s *Store, prefix string) ([]Timer, error) {
-	return s.Timers(h.function, prefix)
+	return s.timers(h.function, prefix)
 }
 
-// OnTimer is [NewTimer] without the handle: its timers are set by the function's name, with [Context.After] or
-// [Store.After].
-//
-// Deprecated: Use [NewTimer], with which a wrong name or value doesn't compile. Pending timers carry over.
-func OnTimer[T any](b *Bot, name string, f func(*Context, T) error, opts ...Option) {
+// onTimer is [NewTimer] without the handle: its timers are set by the function's name.
+func onTimer[T any](b *Bot, name string, f func(*Context, T) error, opts ...Option) {
 	if strings.Contains(name, "/") {
 		panic(fmt.Errorf("botnode: timer function name %q must not contain a slash", name))
 	}
@@ -142,19 +139,12 @@ func forUser(id snowflake.ID) TimerOption {
 // ErrNotYet is returned for a feature that is unavailable until all nodes run a newer version of botnode.
 var ErrNotYet = errors.New("botnode: this feature needs a newer botnode version on all nodes: finish the upgrade")
 
-// After schedules a function registered with [OnTimer] to run with value after d. The timer is set when the handler's
-// writes commit, or not at all. It fires once, and its function is retried like any handler. With d = 0 it fires right
-// after the commit.
-//
-// Deprecated: Use [TimerHandle.After].
-func (c *Context) After(function string, d time.Duration, value any, opts ...TimerOption) error {
-	return c.At(function, c.Now().Add(d), value, opts...)
+// setTimerAfter sets a timer of the named function when the handler's writes commit, or not at all.
+func (c *Context) setTimerAfter(function string, d time.Duration, value any, opts ...TimerOption) error {
+	return c.setTimerAt(function, c.Now().Add(d), value, opts...)
 }
 
-// At is After for a point in time. A time in the past means now.
-//
-// Deprecated: Use [TimerHandle.At].
-func (c *Context) At(function string, t time.Time, value any, opts ...TimerOption) error {
+func (c *Context) setTimerAt(function string, t time.Time, value any, opts ...TimerOption) error {
 	c.timers++
 	s := timerSetting{key: c.Key() + "." + strconv.Itoa(c.timers), origin: c.Origin()}
 	s.urgent = c.passesUrgency(function) && !t.After(c.Now())
@@ -181,11 +171,9 @@ func (c *Context) passesUrgency(function string) bool {
 	return c.entry.Type != fsm.EventTimer || function == announcer
 }
 
-// CancelTimer cancels a timer. If it returns true, the timer's function won't run, or, if it is running, its writes to
+// cancelTimer cancels a timer. If it returns true, the timer's function won't run, or, if it is running, its writes to
 // the store are discarded. False means that the timer has run or never existed.
-//
-// Deprecated: Use [TimerHandle.Cancel].
-func (c *Context) CancelTimer(function, key string) (bool, error) {
+func (c *Context) cancelTimer(function, key string) (bool, error) {
 	if err := c.rt.bot.checkTimer(function); err != nil {
 		return false, err
 	}
@@ -196,10 +184,6 @@ func (c *Context) CancelTimer(function, key string) (bool, error) {
 	}
 	c.kv.Delete(k)
 	return err == nil, err
-}
-
-func (c *Context) cancelTimer(function, key string) (bool, error) {
-	return c.CancelTimer(function, key)
 }
 
 // Late returns how overdue a timer or a schedule was when this attempt began. That can be long
@@ -214,17 +198,12 @@ func (c *Context) overdue() time.Duration {
 	return max(0, c.Now().Sub(c.Scheduled()))
 }
 
-// After is [Context.After] for code outside of handlers: the timer is set when it returns nil.
-//
-// Deprecated: Use [TimerHandle.After].
-func (s *Store) After(function string, d time.Duration, value any, opts ...TimerOption) error {
-	return s.At(function, s.bot.Now().Add(d), value, opts...)
+// setTimerAfter has set the timer when it returns nil.
+func (s *Store) setTimerAfter(function string, d time.Duration, value any, opts ...TimerOption) error {
+	return s.setTimerAt(function, s.bot.Now().Add(d), value, opts...)
 }
 
-// At is [Context.At] for code outside of handlers.
-//
-// Deprecated: Use [TimerHandle.At].
-func (s *Store) At(function string, t time.Time, value any, opts ...TimerOption) error {
+func (s *Store) setTimerAt(function string, t time.Time, value any, opts ...TimerOption) error {
 	ch, err := s.bot.timer(function, t, value, timerSetting{key: "s" + strconv.FormatUint(rand.Uint64(), 36)}, opts)
 	if err != nil {
 		return err
@@ -235,18 +214,8 @@ func (s *Store) At(function string, t time.Time, value any, opts ...TimerOption)
 	return s.write(ch, nil)
 }
 
-// CancelTimer cancels a timer, unless its function has run: see [Context.CancelTimer].
-//
-// Deprecated: Use [TimerHandle.Cancel].
-func (s *Store) CancelTimer(function, key string) error {
-	if err := s.bot.checkTimer(function); err != nil {
-		return err
-	}
-	return s.write(fsm.KVChange{Key: fsm.TimerKey(function, key), Delete: true}, nil)
-}
-
-// cancelTimer is CancelTimer, and also reports whether there was a timer. It sends a conditional deletion even if this
-// node knows of no such timer, because this node may be behind the leader.
+// cancelTimer cancels a timer, and reports whether there was one. It sends a conditional deletion even if this node
+// knows of no such timer, because this node may be behind the leader.
 func (s *Store) cancelTimer(function, key string) (bool, error) {
 	if err := s.bot.checkTimer(function); err != nil {
 		return false, err
@@ -279,11 +248,9 @@ type Timer struct {
 	Value json.RawMessage
 }
 
-// Timers returns the timers of a function whose keys begin with a prefix, in the order of the
+// timers returns the timers of a function whose keys begin with a prefix, in the order of the
 // keys, as this node knows them.
-//
-// Deprecated: Use [TimerHandle.Pending].
-func (s *Store) Timers(function, prefix string) (out []Timer, err error) {
+func (s *Store) timers(function, prefix string) (out []Timer, err error) {
 	err = s.read(func(b *fsm.Bot) {
 		for key, item := range b.KVScan(fsm.TimerKey(function, prefix), "") {
 			out = append(out, Timer{
@@ -338,7 +305,7 @@ func (b *Bot) timer(
 // has an older node, which wouldn't fire them.
 func (b *Bot) checkTimer(function string) error {
 	if h := b.handlers[function]; h == nil || h.event != fsm.EventTimer {
-		return fmt.Errorf("botnode: no function %q is registered with NewTimer or OnTimer", function)
+		return fmt.Errorf("botnode: no function %q is registered with NewTimer", function)
 	}
 	_, n, err := b.running()
 	if err == nil && !allows(n, fsm.KindFire) {
@@ -352,7 +319,7 @@ func allows(n *node.Node, kind fsm.Kind) (yes bool) {
 	return yes
 }
 
-// timerFunctions returns the names of the functions that are registered with NewTimer or OnTimer.
+// timerFunctions returns the names of the functions that are registered with NewTimer.
 func (b *Bot) timerFunctions() (names []string) {
 	for name, h := range b.handlers {
 		if h.event == fsm.EventTimer {

@@ -24,10 +24,9 @@ func AfterCommit[T any](
 	}
 	order := botnode.InOrder(botnode.Order(protocol.OrderGuildApart))
 	opts = append([]botnode.Option{botnode.Retries(20, time.Second), order}, opts...)
-	//nolint:staticcheck // NewTimer refuses some types of value that AfterCommit has always taken
-	botnode.OnTimer(db.bot, name, func(c *botnode.Context, value T) error {
+	timer := botnode.NewTimer(db.bot, name, func(c *botnode.Context, value T) error {
 		_, err := once(c, db, name, func(tx *sql.Tx) (struct{}, error) { return struct{}{}, f(tx, value) })
 		return err
 	}, opts...)
-	return func(c Context, value T) error { return c.After(name, 0, value) }
+	return func(c Context, value T) error { return timer.After(c, 0, value) }
 }

@@ -22,7 +22,7 @@ const patience = 2 * time.Minute
 
 func TestMain(m *testing.M) {
 	if os.Getenv(asBot) != "" {
-		botnode.Main(processBot())
+		processBot().Main()
 	}
 	code := m.Run()
 	server.stop()

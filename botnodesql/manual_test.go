@@ -67,7 +67,7 @@ func TestTableOfTheManualWorks(t *testing.T) {
 		d.exec(`SELECT 1 FROM botnode_once`)
 		db, _ := opened(t, d)
 		for range 2 {
-			_, err := botnodesql.Once(event{t.Context(), "a"}, db, "open", func(tx *sql.Tx) (ticket, error) {
+			_, err := botnodesql.Once(event{Context: t.Context(), key: "a"}, db, "open", func(tx *sql.Tx) (ticket, error) {
 				return insertNext(tx, "x")
 			})
 			if err != nil {

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/internal/author/drafts"
@@ -16,7 +15,7 @@ import (
 type Context interface {
 	context.Context
 	Key() string
-	After(function string, d time.Duration, value any, opts ...botnode.TimerOption) error
+	botnode.TimerScope
 }
 
 // Once runs f in a transaction that commits once for the handler's event. f's result is stored in the same transaction,

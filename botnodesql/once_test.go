@@ -27,14 +27,11 @@ var (
 // event stands for a handler's context, so that a test can run one event twice at a time.
 type event struct {
 	context.Context
-	key string
+	botnode.TimerScope // nil, since these tests set no timers
+	key                string
 }
 
 func (e event) Key() string { return e.key }
-
-func (event) After(string, time.Duration, any, ...botnode.TimerOption) error {
-	return errors.ErrUnsupported
-}
 
 // opened returns the database as a running node has it.
 func opened(t *testing.T, d *database) (db *botnodesql.DB, tb *botnodetest.Cluster) {
@@ -55,7 +52,7 @@ func TestTwoNodesRunOneEvent(t *testing.T) {
 			want := ticket{int64(i + 1), "x"}
 			for db, other := range map[*botnodesql.DB]*botnodesql.DB{a: b, b: a} {
 				wg.Go(func() {
-					c := event{t.Context(), want.String()}
+					c := event{Context: t.Context(), key: want.String()}
 					got, err := botnodesql.Once(c, db, "open", func(tx *sql.Tx) (ticket, error) {
 						if calls.Add(1) > 1 {
 							return insertNext(tx, "x")
@@ -89,14 +86,14 @@ func TestOnceByEventAndName(t *testing.T) {
 			key, name string
 			want      int64
 		}{{"a", "open", 1}, {"a", "other", 2}, {"b", "open", 3}, {"a", "open", 1}, {"a", "other", 2}} {
-			got, err := botnodesql.Once(event{t.Context(), step.key}, db, step.name, func(tx *sql.Tx) (ticket, error) {
+			got, err := botnodesql.Once(event{Context: t.Context(), key: step.key}, db, step.name, func(tx *sql.Tx) (ticket, error) {
 				return insertNext(tx, title)
 			})
 			if err != nil || got != (ticket{step.want, title}) {
 				t.Errorf("%+v: %v, %v", step, got, err)
 			}
 		}
-		_, err := botnodesql.Once(event{t.Context(), "a"}, db, "open", func(*sql.Tx) (string, error) { return "", nil })
+		_, err := botnodesql.Once(event{Context: t.Context(), key: "a"}, db, "open", func(*sql.Tx) (string, error) { return "", nil })
 		if err == nil || !strings.Contains(err.Error(), "stored result as string") {
 			t.Errorf("with another type: %v", err)
 		}
@@ -112,7 +109,7 @@ func TestFailedOnceStoresNothing(t *testing.T) {
 					err = fmt.Errorf("%v", p)
 				}
 			}()
-			_, err = botnodesql.Once(event{t.Context(), "a"}, db, "open", func(tx *sql.Tx) (any, error) {
+			_, err = botnodesql.Once(event{Context: t.Context(), key: "a"}, db, "open", func(tx *sql.Tx) (any, error) {
 				if _, err := insertNext(tx, "x"); err != nil {
 					return nil, err
 				}
@@ -146,7 +143,7 @@ func TestOldKeysAreDeleted(t *testing.T) {
 		db, tb := opened(t, d)
 		write := func(prefix string, n int) {
 			for i := range n {
-				c := event{t.Context(), fmt.Sprint(prefix, i)}
+				c := event{Context: t.Context(), key: fmt.Sprint(prefix, i)}
 				if _, err := botnodesql.Once(c, db, "x", func(*sql.Tx) (int, error) { return i, nil }); err != nil {
 					t.Fatal(err)
 				}

@@ -27,7 +27,7 @@ func quiz() *botnode.Bot {
 	botnode.Slash(b.Group("quiz", "Quizzes", german), "add", "Add one", func(i *botnode.Interaction, q question) error {
 		return i.Reply(fmt.Sprint(q.Right, " ", q.Time))
 	})
-	b.Command(slash("form"), func(i *botnode.Interaction) error {
+	botnode.Slash(b, "form", "form", func(i *botnode.Interaction, _ struct{}) error {
 		id := "form/" + i.User().Username
 		return i.Modal(dgo.ModalCreate{CustomID: id, Title: "Sign up", Components: []dgo.LayoutComponent{
 			dgo.NewLabel("Name", dgo.NewShortTextInput("name").WithRequired(true).WithMaxLength(5)),

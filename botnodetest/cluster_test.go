@@ -22,6 +22,7 @@ import (
 	"github.com/botnode/botnode/internal/testkit/leak"
 	"github.com/botnode/botnode/internal/testkit/simbot"
 	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/untyped"
 )
 
 func TestMain(m *testing.M) { os.Exit(leak.Check(m.Run())) }
@@ -257,7 +258,7 @@ func TestCommandsAndEvents(t *testing.T) {
 				return respond(rest, x.ID, x.Token, fmt.Sprintf("%s %s", x.Data.Name, x.Data.Options))
 			})
 			botnode.OnRaw(b, "join", discord.EventGuildMemberAdd, func(c *botnode.Context) error {
-				return c.KV().Put("joined", []byte(c.Guild().String()))
+				return c.KV().Put("joined", []byte(c.Origin().Guild.String()))
 			})
 			b.Intents = discord.IntentsAll
 			return b
@@ -316,7 +317,7 @@ func TestReactionsSchedulesAndWhatIsShown(t *testing.T) {
 					return c.Reply(fmt.Sprintf("%s %s by %d at %d", event, e.Emoji.Name, e.User, e.Message))
 				})
 			}
-			b.Command(dgo.SlashCommandCreate{Name: "who", Description: "Who is it",
+			untyped.Slash(b, dgo.SlashCommandCreate{Name: "who", Description: "Who is it",
 				Options: []dgo.ApplicationCommandOption{
 					dgo.ApplicationCommandOptionUser{Name: "user", Description: "Whom", Required: true},
 				}}, func(i *botnode.Interaction) error {
@@ -379,7 +380,7 @@ func TestFailuresAreExplained(t *testing.T) {
 			<-c.Done()
 			return c.Err()
 		})
-		b.Command(dgo.SlashCommandCreate{Name: "greet", Description: "Greet"}, func(i *botnode.Interaction) error { return i.Reply("hi") })
+		botnode.Slash(b, "greet", "Greet", func(i *botnode.Interaction, _ struct{}) error { return i.Reply("hi") })
 		b.Intents = discord.IntentsAll
 		return b
 	}

@@ -86,7 +86,7 @@ func failAfterAKill(ft *faket.T) {
 			t.Logger().Info("a task's line")
 			return nil
 		})
-		b.Command(slash("break"), func(*botnode.Interaction) error { return botnode.Final(errors.New("out of paper")) })
+		botnode.Slash(b, "break", "break", func(*botnode.Interaction, struct{}) error { return botnode.Final(errors.New("out of paper")) })
 		return b
 	}, botnodetest.Nodes(3))
 	ada := tb.Member(0)

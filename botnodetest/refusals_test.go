@@ -17,6 +17,7 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/simbot"
 	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/untyped"
 )
 
 // courier has commands that make one request about an id, and answer with Discord's code, 0 for success.
@@ -44,7 +45,7 @@ func courier() *botnode.Bot {
 	} {
 		options := []dgo.ApplicationCommandOption{dgo.ApplicationCommandOptionString{Name: "id", Description: "id"}}
 		command := dgo.SlashCommandCreate{Name: name, Description: name, Options: options}
-		b.Command(command, func(i *botnode.Interaction) error {
+		untyped.Slash(b, command, func(i *botnode.Interaction) error {
 			api, err := i.REST()
 			if err != nil {
 				return err
@@ -57,13 +58,13 @@ func courier() *botnode.Bot {
 			return i.Reply(fmt.Sprint(int(refusal.Code)))
 		})
 	}
-	b.Command(dgo.SlashCommandCreate{Name: "me", Description: "me"}, func(i *botnode.Interaction) error {
+	botnode.Slash(b, "me", "me", func(i *botnode.Interaction, _ struct{}) error {
 		if i.Member() == nil {
 			return i.Reply("no member")
 		}
 		return i.Reply(fmt.Sprint("may ban: ", i.Member().Permissions.Has(dgo.PermissionBanMembers)))
 	})
-	b.Command(dgo.SlashCommandCreate{Name: "later", Description: "later"}, func(i *botnode.Interaction) error {
+	botnode.Slash(b, "later", "later", func(i *botnode.Interaction, _ struct{}) error {
 		if err := i.Defer(false); err != nil {
 			return err
 		}

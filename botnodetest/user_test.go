@@ -16,6 +16,7 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/simbot"
 	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/untyped"
 )
 
 func slash(name string, options ...dgo.ApplicationCommandOption) dgo.SlashCommandCreate {
@@ -25,7 +26,7 @@ func slash(name string, options ...dgo.ApplicationCommandOption) dgo.SlashComman
 // mirror answers with what it finds in an interaction or an event.
 func mirror() *botnode.Bot {
 	b := botnode.New()
-	b.Command(slash("me"), func(i *botnode.Interaction) error {
+	botnode.Slash(b, "me", "me", func(i *botnode.Interaction, _ struct{}) error {
 		app, err := i.REST()
 		if err != nil {
 			return err
@@ -39,32 +40,24 @@ func mirror() *botnode.Bot {
 			i.Locale().Code(), i.GuildID() != nil, bans, i.AppPermissions().Has(dgo.PermissionBanMembers),
 			info.Owner.ID == i.User().ID))
 	})
-	b.Command(slash("show", dgo.ApplicationCommandOptionSubCommand{
-		Name: "all", Description: "all", Options: []dgo.ApplicationCommandOption{
-			dgo.ApplicationCommandOptionUser{Name: "user", Description: "user", Required: true},
-			dgo.ApplicationCommandOptionString{Name: "tag", Description: "tag", Autocomplete: true},
-			dgo.ApplicationCommandOptionChannel{Name: "channel", Description: "channel"},
-			dgo.ApplicationCommandOptionMentionable{Name: "role", Description: "role"},
-			dgo.ApplicationCommandOptionAttachment{Name: "file", Description: "file"},
-		},
-	}), nil)
-	b.Subcommand("show/all", func(i *botnode.Interaction) error {
-		o := i.Options()
-		file := o.Attachment("file")
-		return i.Reply(fmt.Sprint(o.Member("user").User.Username, " ", o.Channel("channel").Name, " ",
-			o.Role("role").Name, " ", file.Filename, " ", file.Size))
+	type shown struct {
+		User    dgo.Member
+		Tag     *string
+		Channel *dgo.ResolvedChannel
+		Role    *dgo.Role
+		File    *dgo.Attachment
+	}
+	botnode.Slash(b.Group("show", "show"), "all", "all", func(i *botnode.Interaction, o shown) error {
+		return i.Reply(fmt.Sprint(o.User.User.Username, " ", o.Channel.Name, " ", o.Role.Name, " ",
+			o.File.Filename, " ", o.File.Size))
+	}, botnode.Complete("tag", func(_ *botnode.Interaction, typed string) ([]string, error) {
+		return []string{typed + "a"}, nil
+	}))
+	botnode.UserCommand(b, "Who is it", func(i *botnode.Interaction, target dgo.Member) error {
+		return i.Reply(fmt.Sprint(target.User.Username, " ", len(target.RoleIDs)))
 	})
-	b.Autocomplete("show/all", func(i *botnode.Interaction) error {
-		typed := i.Completing().String(i.Completing().Focused().Name)
-		return i.Choices(dgo.AutocompleteChoiceString{Name: typed + "a", Value: "1"})
-	})
-	b.Command(dgo.UserCommandCreate{Name: "Who is it"}, func(i *botnode.Interaction) error {
-		data := i.Interaction.(dgo.ApplicationCommandInteraction).UserCommandInteractionData()
-		return i.Reply(fmt.Sprint(data.TargetUser().Username, " ", len(data.TargetMember().RoleIDs)))
-	})
-	b.Command(dgo.MessageCommandCreate{Name: "Quote"}, func(i *botnode.Interaction) error {
-		data := i.Interaction.(dgo.ApplicationCommandInteraction).MessageCommandInteractionData()
-		return i.Reply("> " + data.TargetMessage().Content)
+	botnode.MessageCommand(b, "Quote", func(i *botnode.Interaction, target dgo.Message) error {
+		return i.Reply("> " + target.Content)
 	})
 	botnode.On(b, "deleted", func(c *botnode.Context, _ gateway.EventMessageDelete) error {
 		return c.Reply("one is gone")
@@ -141,7 +134,7 @@ func TestMembersHaveRanks(t *testing.T) {
 // desk answers with all that a message can have.
 func desk() *botnode.Bot {
 	b := botnode.New()
-	b.Command(slash("card"), func(i *botnode.Interaction) error {
+	botnode.Slash(b, "card", "card", func(i *botnode.Interaction, _ struct{}) error {
 		i.Logger().Info("dealing a card")
 		return i.Respond(dgo.MessageCreate{
 			Content: "for " + i.User().Mention(), Flags: dgo.MessageFlagEphemeral,
@@ -164,7 +157,7 @@ func desk() *botnode.Bot {
 		}})
 	})
 	b.Modal("name", func(i *botnode.Interaction) error { return i.Reply("now " + i.Submitted().Text("text")) })
-	b.Command(slash("open"), openTicket)
+	untyped.Slash(b, slash("open"), openTicket)
 	return b
 }
 
@@ -188,7 +181,7 @@ func openTicket(i *botnode.Interaction) error {
 		return err
 	}
 	text := "opened"
-	failed := errors.Join(i.Reply("opening"), i.SendIn(channel.ID(), "welcome"), i.SendIn(dm.ID(), "psst"))
+	failed := errors.Join(i.Reply("opening"), i.SendMessage(channel.ID(), botnode.Text("welcome")), i.SendMessage(dm.ID(), botnode.Text("psst")))
 	_, editFailed := i.Edit(dgo.MessageUpdate{Content: &text})
 	_, followUpFailed := i.FollowUp(dgo.MessageCreate{Content: "one more thing"})
 	return errors.Join(failed, editFailed, followUpFailed)

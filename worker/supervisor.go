@@ -134,7 +134,6 @@ func New(o Options) (*Supervisor, error) {
 func (o *Options) fill() {
 	set := &o.Settings
 	set.Supervisor = rand.Uint64() | 1 // a random ID, but never 0, which means no supervisor
-	set.Exclusive = !set.Overlap
 	set.RunsParts = true
 	set.Shards, set.TotalShards = o.Environment.ownShards()
 	set.StartTimeoutMS = cmp.Or(set.StartTimeoutMS, DefaultStartTimeout.Milliseconds())

@@ -3,6 +3,11 @@
 // and the command line that talks to running nodes.
 package main
 
-import "github.com/botnode/botnode"
+import (
+	"context"
+	"os"
 
-func main() { botnode.Main(nil) } //nolint:staticcheck // the stock binary has no Bot
+	"github.com/botnode/botnode/internal/process/stock"
+)
+
+func main() { os.Exit(stock.Run(context.Background(), os.Args[1:])) }

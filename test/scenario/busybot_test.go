@@ -10,22 +10,23 @@ import (
 
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/internal/testkit/testbot"
+	"github.com/botnode/botnode/internal/testkit/untyped"
 )
 
 // busyBot has commands that answer at once and one that takes long, beside the misdeeds of testbot.Talk.
 var busyBot = testbot.Bot{Name: "busy", New: func(p *testbot.Process) *botnode.Bot {
 	b := testbot.Talk.New(p)
-	b.Command(discord.SlashCommandCreate{Name: "hello", Description: "Be greeted"}, func(i *botnode.Interaction) error {
+	botnode.Slash(b, "hello", "Be greeted", func(i *botnode.Interaction, _ struct{}) error {
 		n, err := i.KV().Increment("greetings", 1)
 		if err != nil {
 			return err
 		}
 		return i.Reply(fmt.Sprintf("hello, greeting number %d", n))
 	})
-	b.Command(discord.SlashCommandCreate{Name: "quick", Description: "An answer"}, func(i *botnode.Interaction) error {
+	botnode.Slash(b, "quick", "An answer", func(i *botnode.Interaction, _ struct{}) error {
 		return i.Reply("done")
 	})
-	b.Command(discord.SlashCommandCreate{Name: "slow", Description: "An answer after six seconds"}, slow)
+	untyped.Slash(b, discord.SlashCommandCreate{Name: "slow", Description: "An answer after six seconds"}, slow)
 	return b
 }}
 

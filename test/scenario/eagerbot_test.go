@@ -6,11 +6,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/disgoorg/disgo/discord"
-
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/testkit/testbot"
+	"github.com/botnode/botnode/internal/testkit/untyped"
 )
 
 // eagerBot does at once all that a program can do without an event, and logs each deed as "eager: WHAT".
@@ -20,14 +19,14 @@ var eagerBot = testbot.Bot{Name: "eager", New: func(p *testbot.Process) *botnode
 		return err
 	}
 	b := botnode.New()
-	b.Command(discord.SlashCommandCreate{Name: "hello", Description: "Be greeted"}, func(*botnode.Interaction) error {
+	botnode.Slash(b, "hello", "Be greeted", func(*botnode.Interaction, struct{}) error {
 		return nil
 	})
 	b.OnStart(func(*botnode.Task, botnode.Start) error { return did("hook") })
 	b.LeaderOnly("job", func(*botnode.Task) error { return did("job") })
-	botnode.OnTimer(b, "later", func(*botnode.Context, string) error { return did("timer") })
+	botnode.NewTimer(b, "later", func(*botnode.Context, string) error { return did("timer") })
 	b.Every("often", time.Second, func(c *botnode.Context) error {
-		if err := c.After("later", 1500*time.Millisecond, ""); err != nil { // so every backup has a timer
+		if err := untyped.Timer("later").After(c, 1500*time.Millisecond, ""); err != nil { // so every backup has a timer
 			return err
 		}
 		return did("schedule")

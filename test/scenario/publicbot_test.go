@@ -15,6 +15,7 @@ import (
 
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/internal/testkit/testbot"
+	"github.com/botnode/botnode/internal/testkit/untyped"
 )
 
 // publicBot is a bot in other people's guilds: tickets, moderation, reminders and questions.
@@ -24,11 +25,11 @@ import (
 var publicBot = testbot.Bot{Name: "public", New: func(p *testbot.Process) *botnode.Bot {
 	b := botnode.New()
 	sender := rest.WithHeader("Process-Id", strconv.Itoa(p.PID)) // tells the test which process has sent a request
-	b.Command(command("ticket", "event"), func(i *botnode.Interaction) error { return openTicket(i, sender) })
-	b.Command(command("ban", "event", "user", "log"), ban)
+	untyped.Slash(b, command("ticket", "event"), func(i *botnode.Interaction) error { return openTicket(i, sender) })
+	untyped.Slash(b, command("ban", "event", "user", "log"), ban)
 	b.Component("role/{event}/{role}", giveRole)
 	botnode.On(b, "chat", chat)
-	botnode.OnTimer(b, "remind", remind)
+	botnode.NewTimer(b, "remind", remind)
 	botnode.OnAnswer(b, "color", thank)
 	b.OnRefused(func(c *botnode.Context, _ botnode.Refusal) error { return c.KV().Add("refusals", 1) })
 	return b
@@ -62,9 +63,9 @@ func chat(c *botnode.Context, m gateway.EventMessageCreate) error {
 		}
 		return c.AnnounceIn(channel, discord.MessageCreate{Content: text("log")})
 	case "!post":
-		return c.SendIn(channel, text("post"))
+		return c.SendMessage(channel, botnode.Text("%s", text("post")))
 	case "!remind":
-		return c.After("remind", time.Second, reminder{m.Author.ID, text("dm")})
+		return untyped.Timer("remind").After(c, time.Second, reminder{m.Author.ID, text("dm")})
 	case "!ask":
 		return c.Ask("color", botnode.Question{Message: discord.MessageCreate{Content: text("question")}}, event)
 	}
@@ -80,7 +81,7 @@ func remind(c *botnode.Context, r reminder) error {
 	if err != nil {
 		return err
 	}
-	return c.SendIn(dm.ID(), r.Text)
+	return c.SendMessage(dm.ID(), botnode.Text("%s", r.Text))
 }
 
 func thank(c *botnode.Context, event string, a botnode.Answer) error {

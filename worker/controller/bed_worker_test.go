@@ -32,7 +32,7 @@ type rules struct {
 // hello returns the first message of a supervisor. It is the only function that builds link.Settings.
 func (n *node) hello(r rules) link.Message {
 	settings := &link.Settings{
-		Bot: bot, Supervisor: rand.Uint64(), Name: n.self.ID, RunsParts: true, Exclusive: true,
+		Bot: bot, Supervisor: rand.Uint64(), Name: n.self.ID,
 		Reruns: link.RerunsNever, Defer: r.defers, Replay: r.replay,
 		StartTimeoutMS: 600_000, EventTimeoutMS: 600_000, DrainTimeoutMS: 600_000,
 	}

@@ -8,8 +8,6 @@
 // an example, and the reasons.
 package link
 
-import "strings"
-
 // The paths of the links.
 const (
 	// PathSupervisor is where a supervisor opens its link. It authenticates with a client key, or with the node's
@@ -197,8 +195,7 @@ type Message struct {
 	// ended, such as "exit status 1". In error, caught and final it is the error, and in hazard the job or the
 	// port.
 	Why string `json:"why,omitempty"`
-	// ExitCode, in OpEnded, is the program's exit code, or -1 after a signal or a failed start. It is nil only from the
-	// `botnode run` of an earlier version.
+	// ExitCode, in OpEnded, is the program's exit code, or -1 after a signal or a failed start.
 	ExitCode *int `json:"exit_code,omitempty"`
 	// Stack, in error, in caught and in a final with Exits, is the stack trace as the runtime prints it. In ended it is
 	// the copy's last output, which may contain a stack trace.
@@ -234,8 +231,8 @@ type Message struct {
 	// Lacks, in an add-on's hello, names a hook that the add-on needs and hasn't found in the library. The add-on then
 	// only points the library at the node, and reports nothing about events.
 	Lacks string `json:"lacks,omitempty"`
-	// Confirms, in an add-on's hello, means that the add-on can send OpBegan and OpQuit. The add-on of an older
-	// `botnode run` can't.
+	// Confirms, in an add-on's hello, means that the add-on can send OpBegan and OpQuit. Both add-ons set it, and a
+	// node of version 0.5 relies on that.
 	Confirms bool `json:"confirms,omitempty"`
 	// TellsTimers, in an add-on's hello, means that the add-on answers OpDrain. DueInMS belongs to that answer.
 	TellsTimers bool  `json:"tells_timers,omitempty"`
@@ -261,9 +258,6 @@ type Message struct {
 	// Busy, in ready, means that the program is still loading. Another ready follows.
 	Busy bool `json:"busy,omitempty"`
 
-	// Level is above 0 only in hazards from an older add-on, which used them to judge whether two copies may overlap.
-	// The node ignores those hazards.
-	Level uint8 `json:"level,omitempty"`
 	// Kind and What, in finding, say which state the program keeps: see FindingStateFile and the constants after it.
 	Kind string `json:"kind,omitempty"`
 	What string `json:"what,omitempty"`
@@ -294,11 +288,7 @@ type Usage struct {
 
 // ExitedWithZero reports whether an OpEnded says that the program's exit code was 0.
 func (m *Message) ExitedWithZero() bool {
-	if m.ExitCode != nil {
-		return *m.ExitCode == 0
-	}
-	// A `botnode run` of an earlier version sends no ExitCode. Its text is fixed, since that version is released.
-	return strings.HasPrefix(m.Why, "exit status 0")
+	return m.ExitCode != nil && *m.ExitCode == 0
 }
 
 // The values of Settings.Reruns. They say which of a stopped copy's unfinished events run again in the next copy.
@@ -335,7 +325,7 @@ type Settings struct {
 	// NoFiles and PrivatePaths are explained at fsm.FileLimits, as Unable and Private.
 	NoFiles      string   `json:"no_files,omitempty"`
 	PrivatePaths []string `json:"private_paths,omitempty"`
-	// RunsParts is false only for the `botnode run` of an earlier version, which doesn't understand Message.Part.
+	// RunsParts is always true. Only nodes of version 0.5 read it.
 	RunsParts bool `json:"runs_parts,omitempty"`
 	// Shards and TotalShards are set if the supervisor's environment gives the program only some shards.
 	Shards      []int `json:"shards,omitempty"`
@@ -349,8 +339,8 @@ type Settings struct {
 	// StandbyStateless is the owner's assurance that a standby keeps no data in memory from a database that it has
 	// opened. The status then doesn't warn of that database.
 	StandbyStateless bool `json:"standby_stateless,omitempty"`
-	// Exclusive is the opposite of Overlap. It is for older nodes, which start no standby either if it is set.
-	Exclusive bool `json:"exclusive,omitempty"`
+	// Exclusive is the setting worker_exclusive, which turns Overlap and Standby off. It isn't sent.
+	Exclusive bool `json:"-"`
 	// Overlap means that at a restart or a deploy the new copy starts and serves before the old copy has ended.
 	Overlap bool `json:"overlap,omitempty"`
 	// Reruns says which unfinished events run again. If it is empty or unknown to the node, RerunsCrash applies.

@@ -18,9 +18,6 @@ func TestExitedWithZero(t *testing.T) {
 		`{"exit_code":1,"why":"exit status 0"}`:   false,
 		`{"exit_code":-1,"why":"signal: killed"}`: false,
 		`{"why":"can't start: no such file"}`:     false,
-		// These are from a `botnode run` of an earlier version.
-		`{"why":"exit status 0: no config"}`: true,
-		`{"why":"exit status 1"}`:            false,
 	} {
 		var m Message
 		if err := json.Unmarshal([]byte(line), &m); err != nil {

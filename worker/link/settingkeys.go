@@ -81,7 +81,7 @@ func (k SettingKey) Set(s *Settings, text string) error {
 	return err
 }
 
-// wordField takes the word for which an empty field stands, as an older supervisor sends it.
+// wordField takes the word for which an empty field stands.
 func wordField(ifEmpty string, of func(*Settings) *string) settingField {
 	return settingField{
 		assign: func(s *Settings, value setting.Value) { *of(s) = string(value) },
@@ -147,7 +147,7 @@ func CheckOverrides(overrides map[string]string) error {
 // With returns the settings that are in force if s has a supervisor's flags, and the bot's configuration has overrides.
 // It skips a key or a value that only a newer version knows.
 func (s Settings) With(overrides map[string]string) Settings {
-	s.Exclusive = false // a supervisor always sends the opposite of Overlap
+	s.Exclusive = false // the flag has had its effect on Overlap and Standby
 	for _, key := range SettingKeys {
 		if value, isSet := overrides[key.Key]; isSet {
 			_ = key.Set(&s, value) // an error leaves the field as it is
@@ -157,7 +157,6 @@ func (s Settings) With(overrides map[string]string) Settings {
 		s.Overlap = false
 		s.Standby = false
 	}
-	s.Exclusive = !s.Overlap
 	return s
 }
 
@@ -171,7 +170,7 @@ func (s *Settings) Follow(inForce *Settings) {
 	}
 }
 
-// Texts returns the values by the names of their keys. It leaves out Exclusive, which follows from Overlap.
+// Texts returns the values by the names of their keys. It leaves out Exclusive, which only turns other keys off.
 func (s *Settings) Texts() map[string]string {
 	texts := make(map[string]string)
 	for _, key := range SettingKeys {

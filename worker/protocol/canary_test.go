@@ -17,7 +17,7 @@ type canaryRig struct{ *program }
 
 // newCanaryRig returns when release 1 serves.
 func newCanaryRig() *canaryRig {
-	r := newRigWith(link.Settings{RunsParts: true, CanaryMS: 60_000, QuietTimeoutMS: 120_000})
+	r := newRigWith(link.Settings{CanaryMS: 60_000, QuietTimeoutMS: 120_000})
 	r.connectShard()
 	r.apply(&fsm.Configure{Bot: "default", Rev: 1, Config: []byte(`{"worker_parts":"1"}`)})
 	c := &canaryRig{&program{rig: r, copy: r.started[0]}}

@@ -178,7 +178,7 @@ func TestListenerThatWorksBesideItsCollectorIsAwaitedAndListed(t *testing.T) {
 }
 
 func newRigOfTwoShards() *rig {
-	r := newRigWith(link.Settings{Replay: link.ReplayCurrent, RunsParts: true, Defer: true})
+	r := newRigWith(link.Settings{Replay: link.ReplayCurrent, Defer: true})
 	r.apply(&fsm.Layout{Bot: "default", Total: 2, To: 1})
 	for id := range 2 {
 		shard := fsm.ShardKey{Layout: 2, Index: uint32(id)}

@@ -27,7 +27,7 @@ type findings struct {
 func (f *findings) add(m link.Message, warnsOfDatabase bool) {
 	found := &f.found
 	switch {
-	case m.Op == link.OpHazard && m.Level == 0: // only older add-ons send other levels
+	case m.Op == link.OpHazard:
 		found.Job = cmp.Or(found.Job, m.Why)
 	case m.Kind == link.FindingStateFile:
 		found.StateFile = cmp.Or(found.StateFile, m.What)

@@ -131,9 +131,6 @@ func (s *Supervisor) consumersToOffer(state *fsm.State) (names []string, ownShar
 	if b == nil || state.Rules < fsm.RulesParts {
 		return []string{fsm.WorkerConsumer}, ownShards
 	}
-	if b.Config.WorkerParts != "" && !s.settings.RunsParts {
-		return nil, ownShards
-	}
 	if shards, err := fsm.NewShardList(s.settings.Shards, s.settings.TotalShards); err == nil && !b.Config.HasRanges() {
 		return []string{fsm.PartConsumer(shards)}, shards
 	}

@@ -230,7 +230,6 @@ func TestFindingsKeepTheFirstOfEachKind(t *testing.T) {
 			false, fsm.Findings{StateFile: "a"},
 		},
 		"a job":                {[]link.Message{{Op: link.OpHazard, Why: "j"}}, false, fsm.Findings{Job: "j"}},
-		"an old add-on's word": {[]link.Message{{Op: link.OpHazard, Why: "j", Level: 1}}, false, fsm.Findings{}},
 		"a standby's database": {[]link.Message{finding(link.FindingDatabase, "d")}, true, fsm.Findings{Database: "d"}},
 		"any other database":   {[]link.Message{finding(link.FindingDatabase, "d")}, false, fsm.Findings{}},
 	} {

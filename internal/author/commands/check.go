@@ -37,7 +37,7 @@ var commandName = regexp.MustCompile(`^[-_'\p{L}\p{N}\p{Devanagari}\p{Thai}]{1,3
 
 // Check returns an error if a command lacks its function, or if Discord would reject it in addition to the commands
 // that are defined already. One invalid command would fail the registration of all commands.
-func Check(def dgo.ApplicationCommandCreate, hasFunction bool, defined []dgo.ApplicationCommandCreate) error {
+func Check(def dgo.ApplicationCommandCreate, defined []dgo.ApplicationCommandCreate) error {
 	name := def.CommandName()
 	if name == "" {
 		return errors.New("botnode: a command needs a name")
@@ -49,9 +49,6 @@ func Check(def dgo.ApplicationCommandCreate, hasFunction bool, defined []dgo.App
 	var command definition
 	if err := json.Unmarshal(raw, &command); err != nil {
 		return fmt.Errorf("botnode: can't decode the options of command %q: %w", name, err)
-	}
-	if !hasFunction && !slices.ContainsFunc(command.Options, definition.isSubcommand) {
-		return fmt.Errorf("botnode: command %q has no handler function", name)
 	}
 	if err := checkCount(def, defined); err != nil {
 		return err

@@ -72,7 +72,7 @@ func TestDefinitionsThatDiscordRefuses(t *testing.T) {
 		{"1 to 32 characters", dgo.MessageCommandCreate{Name: strings.Repeat("x", 33)}},
 		{"must be lower case", &dgo.SlashCommandCreate{Name: "C", Description: "x"}},
 	} {
-		err := Check(tt.def, true, nil)
+		err := Check(tt.def, nil)
 		if (err == nil) != (tt.want == "") || !strings.Contains(fmt.Sprint(err), tt.want) {
 			t.Errorf("got %v, want %q", err, tt.want)
 		}
@@ -87,7 +87,7 @@ func TestTooManyCommands(t *testing.T) {
 		limit int
 	}{{slash(), 100}, {dgo.UserCommandCreate{Name: "u"}, 15}, {dgo.MessageCommandCreate{Name: "m"}, 15}} {
 		for n := range tt.limit + 1 {
-			if err := Check(tt.def, true, defined); (err != nil) != (n == tt.limit) {
+			if err := Check(tt.def, defined); (err != nil) != (n == tt.limit) {
 				t.Errorf("%T after %d others: %v", tt.def, n, err)
 			}
 			defined = append(defined, tt.def)

@@ -12,8 +12,8 @@ import (
 
 // CheckOptions returns an error if a slash command's options aren't those that the table defines for it. Discord has
 // checked the options only against the definition that it has, which may come from another version of the program.
-// Ranges and choices are compared only if values is set.
-func (t *Table[F]) CheckOptions(i dgo.Interaction, values bool) error {
+// Ranges and choices aren't compared, since the command's function checks those itself.
+func (t *Table[F]) CheckOptions(i dgo.Interaction) error {
 	command, ok := i.(dgo.ApplicationCommandInteraction)
 	if !ok {
 		return nil
@@ -32,7 +32,7 @@ func (t *Table[F]) CheckOptions(i dgo.Interaction, values bool) error {
 		}
 	}
 	for _, def := range defined {
-		if err := checkOption(def, given, values); err != nil {
+		if err := checkOption(def, given); err != nil {
 			return err
 		}
 	}
@@ -76,12 +76,9 @@ func subcommands(def dgo.SlashCommandCreate, group *string) (out []dgo.Applicati
 }
 
 // checkOption compares what was given for an option with its definition.
-func checkOption(def dgo.ApplicationCommandOption, given dgo.SlashCommandInteractionData, values bool) error {
-	var limits struct { // disgo's interface for options exposes none of these fields
+func checkOption(def dgo.ApplicationCommandOption, given dgo.SlashCommandInteractionData) error {
+	var limits struct { // disgo's interface for options doesn't expose this field
 		Required bool
-		Choices  []struct{ Value any }
-		Min      *float64 `json:"min_value"`
-		Max      *float64 `json:"max_value"`
 	}
 	raw, err := def.MarshalJSON()
 	if err = cmp.Or(err, json.Unmarshal(raw, &limits)); err != nil {
@@ -95,22 +92,6 @@ func checkOption(def dgo.ApplicationCommandOption, given dgo.SlashCommandInterac
 		return nil
 	case !fits(o, def.Type(), given.Resolved):
 		return fmt.Errorf("option %q has Discord option type %d, expected %d", o.Name, o.Type, def.Type())
-	}
-	var value any
-	if !values || json.Unmarshal(o.Value, &value) != nil || value == nil {
-		return nil
-	}
-	if len(limits.Choices) > 0 && !slices.Contains(limits.Choices, struct{ Value any }{value}) {
-		return fmt.Errorf("value of option %q is not one of its choices", o.Name)
-	}
-	n, isNumber := value.(float64)
-	if !isNumber {
-		return nil
-	}
-	tooSmall := limits.Min != nil && n < *limits.Min
-	tooLarge := limits.Max != nil && n > *limits.Max
-	if tooSmall || tooLarge {
-		return fmt.Errorf("value of option %q is out of range", o.Name)
 	}
 	return nil
 }

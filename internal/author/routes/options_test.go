@@ -29,8 +29,8 @@ func TestOptionsOfAnotherVersion(t *testing.T) {
 	for given, want := range map[string]string{
 		amount: "",
 		amount + `,{"name":"note","type":3,"value":"rent"}`: "",
-		amount + `,{"name":"note","type":3,"value":"gift"}`: "not one of its choices",
-		`{"name":"amount","type":4,"value":-7}`:             "out of range",
+		amount + `,{"name":"note","type":3,"value":"gift"}`: "", // the command's function checks choices and ranges
+		`{"name":"amount","type":4,"value":-7}`:             "",
 		amount + `,{"name":"fee","type":4,"value":1}`:       "",
 		amount + `,{"name":"to","type":9,"value":"6"}`:      "",
 		`{"name":"coins","type":4,"value":7}`:               `unknown option "coins"`,
@@ -52,7 +52,7 @@ func TestOptionsOfAnotherVersion(t *testing.T) {
 			if err := json.Unmarshal([]byte(raw), &data); err != nil {
 				t.Fatal(err)
 			}
-			err := routes.CheckOptions(dgo.ApplicationCommandInteraction{Data: data}, true)
+			err := routes.CheckOptions(dgo.ApplicationCommandInteraction{Data: data})
 			if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: %v, want %q", raw, err, want)
 			}

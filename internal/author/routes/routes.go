@@ -4,7 +4,6 @@ package routes
 
 import (
 	"fmt"
-	"slices"
 
 	dgo "github.com/disgoorg/disgo/discord"
 
@@ -59,22 +58,8 @@ func commandKey(t dgo.ApplicationCommandType, path string) string {
 	return fmt.Sprintf("%d %s", t, path)
 }
 
-// Subcommand registers the function of a subcommand, by its path.
-func (t *Table[F]) Subcommand(path string, f F) {
-	if !slices.Contains(t.paths(), path) {
-		panic(fmt.Errorf("botnode: no registered command has the subcommand %q", path))
-	}
-	t.Command(dgo.ApplicationCommandTypeSlash, path, f)
-}
-
 // Autocomplete registers the function that completes the options of a slash command.
 func (t *Table[F]) Autocomplete(path string, f F) {
-	if !slices.Contains(t.paths(), path) {
-		panic(fmt.Errorf("botnode: no registered command or subcommand is named %q", path))
-	}
-	if _, taken := t.autocomplete[path]; taken {
-		panic(fmt.Errorf("botnode: command %q already has an autocomplete handler", path))
-	}
 	t.autocomplete[path] = f
 }
 
@@ -85,33 +70,6 @@ func (t *Table[F]) Component(pattern string, f F) {
 
 // Modal registers the function of the modals whose custom id matches a pattern.
 func (t *Table[F]) Modal(pattern string, f F) { t.modals = addPattern(t.modals, pattern, f) }
-
-// paths lists the paths of all slash commands and subcommands that a user can run. A command that only holds
-// subcommands isn't listed itself.
-func (t *Table[F]) paths() []string {
-	var out []string
-	for _, def := range t.Defined {
-		slash, ok := def.(dgo.SlashCommandCreate)
-		if !ok {
-			continue
-		}
-		n := len(out)
-		for _, o := range slash.Options {
-			switch o := o.(type) {
-			case dgo.ApplicationCommandOptionSubCommand:
-				out = append(out, slash.Name+"/"+o.Name)
-			case dgo.ApplicationCommandOptionSubCommandGroup:
-				for _, sub := range o.Options {
-					out = append(out, slash.Name+"/"+o.Name+"/"+sub.Name)
-				}
-			}
-		}
-		if len(out) == n {
-			out = append(out, slash.Name)
-		}
-	}
-	return out
-}
 
 // Slash returns the function of a slash command or subcommand by its path, or the zero value.
 func (t *Table[F]) Slash(path string) F {

@@ -40,12 +40,13 @@ var ranks = map[string]int{
 	"node/lab":         10,
 	"cli":              11,
 	".":                12,
-	"botnodetest":      13, "disgobot": 13, "botnodesql": 13,
+	"botnodetest":      13, "disgobot": 13, "botnodesql": 13, "internal/process/stock": 13,
 	"internal/testkit/labtest": 11,
-	"cmd":                      14,
+	"cmd":                      15,
 
 	"internal/testkit/testworker": 13,
-	"internal/testkit/testbot":    13, "internal/testkit/simbot": 14, "internal/testkit/testcluster": 14,
+	"internal/testkit/untyped":    13,
+	"internal/testkit/testbot":    14, "internal/testkit/simbot": 14, "internal/testkit/testcluster": 15,
 }
 
 // unranked may import anything: tests over the whole, and tools beside it.

@@ -15,7 +15,7 @@ const distant = 30 * 24 * time.Hour
 
 // keepTime gives the bot what a wrong clock would damage: a schedule, a distant timer and a key that expires late.
 func keepTime(b *botnode.Bot, patience botnode.Option) {
-	botnode.OnTimer(b, "distant", func(c *botnode.Context, _ bool) error {
+	timer := botnode.NewTimer(b, "distant", func(c *botnode.Context, _ bool) error {
 		return c.KV().Put("clock/fired", []byte("1"))
 	}, patience)
 	b.Every("beat", time.Second, func(c *botnode.Context) error {
@@ -24,7 +24,7 @@ func keepTime(b *botnode.Bot, patience botnode.Option) {
 			err = c.KV().PutFor("clock/kept", []byte("1"), distant)
 		}
 		if err == nil && first {
-			err = c.After("distant", distant, true)
+			err = timer.After(c, distant, true)
 		}
 		if err != nil {
 			return err

@@ -11,6 +11,7 @@ import (
 	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode"
+	"github.com/botnode/botnode/internal/testkit/untyped"
 )
 
 // Crowd sets many timers for one moment, and answers people meanwhile.
@@ -21,13 +22,13 @@ var Crowd = Bot{"crowd", func(p *Process) *botnode.Bot {
 	}
 	b := botnode.New()
 	botnode.On(b, "talk", talkInCrowd)
-	botnode.OnTimer(b, "send", func(c *botnode.Context, channel snowflake.ID) error {
-		return c.SendIn(channel, reminder(c))
+	botnode.NewTimer(b, "send", func(c *botnode.Context, channel snowflake.ID) error {
+		return c.SendMessage(channel, botnode.Text("%s", reminder(c)))
 	}, opts...)
-	botnode.OnTimer(b, "announce", func(c *botnode.Context, channel snowflake.ID) error {
+	botnode.NewTimer(b, "announce", func(c *botnode.Context, channel snowflake.ID) error {
 		return c.AnnounceIn(channel, dgo.MessageCreate{Content: reminder(c)})
 	})
-	b.Command(dgo.SlashCommandCreate{Name: "work", Description: "Sends two messages, then answers"}, work)
+	untyped.Slash(b, dgo.SlashCommandCreate{Name: "work", Description: "Sends two messages, then answers"}, work)
 	return b
 }}
 
@@ -57,7 +58,7 @@ func setTimers(c *botnode.Context, words []string) error {
 	}
 	for i, word := range words[1:] {
 		function := []string{"send", "announce"}[i%2]
-		if err := c.At(function, time.UnixMilli(due), snowflake.MustParse(word)); err != nil {
+		if err := untyped.Timer(function).At(c, time.UnixMilli(due), snowflake.MustParse(word)); err != nil {
 			return err
 		}
 	}
@@ -66,7 +67,7 @@ func setTimers(c *botnode.Context, words []string) error {
 
 func work(i *botnode.Interaction) error {
 	for _, text := range []string{"first step", "second step"} {
-		if err := i.SendIn(i.Channel().ID(), text); err != nil {
+		if err := i.SendMessage(i.Channel().ID(), botnode.Text("%s", text)); err != nil {
 			return err
 		}
 	}

@@ -72,7 +72,7 @@ func (t *talker) talk(c *botnode.Context) error {
 	case "!ping":
 		key := "pings"
 		if t.version != "" {
-			key = "pings/" + c.Guild().String()
+			key = "pings/" + c.Origin().Guild.String()
 		}
 		if err := c.KV().Add(key, 1); err != nil {
 			return err

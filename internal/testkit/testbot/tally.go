@@ -119,7 +119,7 @@ func chatter(c *botnode.Context) error {
 		return err
 	}
 	kv := c.KV()
-	key := "chatter/" + c.Guild().String()
+	key := "chatter/" + c.Origin().Guild.String()
 	if err := kv.Add(key, 1); err != nil {
 		return err
 	}
@@ -129,7 +129,7 @@ func chatter(c *botnode.Context) error {
 // count adds to two counters, and to more by what the message says.
 func count(c *botnode.Context, m message) error {
 	kv := c.KV()
-	guild := c.Guild().String()
+	guild := c.Origin().Guild.String()
 	for _, key := range []string{"total", "guild/" + guild} {
 		if err := kv.Add(key, 1); err != nil {
 			return err

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/botnode/botnode"
+	"github.com/botnode/botnode/internal/process/stock"
 )
 
 // Variable is the environment variable that tells a program which bot it is.
@@ -37,7 +38,7 @@ type Process struct {
 func Main(more ...Bot) {
 	name := os.Getenv(Variable)
 	if name == "" {
-		botnode.Main(nil)
+		os.Exit(stock.Run(context.Background(), os.Args[1:])) //nolint:revive // it stands for the program's main
 	}
 	all := slices.Concat(more, []Bot{Talk, Tally, Crowd, Stuck})
 	i := slices.IndexFunc(all, func(b Bot) bool { return b.Name == name })

@@ -31,7 +31,7 @@ func main() {
 		fmt.Fprintln(os.Stderr, "bench bot:", err)
 		os.Exit(1)
 	}
-	botnode.Main(b)
+	b.Main()
 }
 
 func newBot(handlers, work string) (*botnode.Bot, error) {

@@ -35,7 +35,7 @@ func ordinary(further int) *botnode.Bot {
 	botnode.On(b, "reactions", func(c *botnode.Context, e gateway.EventMessageReactionAdd) error {
 		return replyIf(c, e.MessageID == watched, "Thanks for your vote.")
 	})
-	b.Command(discord.SlashCommandCreate{Name: "hello", Description: "Answers"}, func(i *botnode.Interaction) error {
+	botnode.Slash(b, "hello", "Answers", func(i *botnode.Interaction, _ struct{}) error {
 		return i.Reply("pong")
 	})
 	return b

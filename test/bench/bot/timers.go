@@ -14,7 +14,7 @@ import (
 // on. Each counts how late it was.
 func timers() *botnode.Bot {
 	b := botnode.New()
-	botnode.OnTimer(b, "later", func(c *botnode.Context, _ int) error {
+	later := botnode.NewTimer(b, "later", func(c *botnode.Context, _ int) error {
 		return c.KV().Add(fmt.Sprintf("late/%d", c.Now().Sub(c.Scheduled()).Milliseconds()), 1)
 	})
 	botnode.On(b, "talk", func(c *botnode.Context, e gateway.EventMessageCreate) error {
@@ -31,7 +31,7 @@ func timers() *botnode.Bot {
 			return err
 		}
 		for i := range count {
-			if err := c.After("later", d+time.Duration(i)*time.Millisecond, i); err != nil {
+			if err := later.After(c, d+time.Duration(i)*time.Millisecond, i); err != nil {
 				return err
 			}
 		}

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	dgo "github.com/disgoorg/disgo/discord"
 	"github.com/disgoorg/disgo/gateway"
 
 	"github.com/botnode/botnode"
@@ -34,10 +33,9 @@ func TestAnswersPassAnnouncements(t *testing.T) {
 				}
 				return nil
 			})
-			b.Command(dgo.SlashCommandCreate{Name: "hush", Description: "Asks for silence"},
-				func(i *botnode.Interaction) error {
-					return i.Announce("soon")
-				})
+			botnode.Slash(b, "hush", "Asks for silence", func(i *botnode.Interaction, _ struct{}) error {
+				return i.Announce("soon")
+			})
 			return b
 		}, botnodetest.Discord(func(o *sim.Options) { o.NoRouteLimits = false }))
 		tb.Command("hush", nil).Expect("soon") // the first one waits until the command is registered
@@ -67,27 +65,26 @@ func TestAnnouncedAfterAnEarlierRunDeferred(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		tb := simbot.Start(t, func() *botnode.Bot {
 			b := botnode.New()
-			b.Command(dgo.SlashCommandCreate{Name: "weather", Description: "Tells the weather"},
-				func(i *botnode.Interaction) error {
-					known, err := i.KV().Get("weather")
-					if err == nil {
-						return i.Announce(string(known))
-					}
-					if !errors.Is(err, botnode.ErrNotFound) {
-						return err
-					}
-					if err := i.Defer(false); err != nil {
-						return err
-					}
-					// Somebody else finds out meanwhile.
-					if err := b.Store(i).Put("weather", []byte("rain")); err != nil {
-						return err
-					}
-					if err := i.KV().Put("weather", []byte("snow")); err != nil {
-						return err
-					}
-					return i.Announce("snow")
-				})
+			botnode.Slash(b, "weather", "Tells the weather", func(i *botnode.Interaction, _ struct{}) error {
+				known, err := i.KV().Get("weather")
+				if err == nil {
+					return i.Announce(string(known))
+				}
+				if !errors.Is(err, botnode.ErrNotFound) {
+					return err
+				}
+				if err := i.Defer(false); err != nil {
+					return err
+				}
+				// Somebody else finds out meanwhile.
+				if err := b.Store(i).Put("weather", []byte("rain")); err != nil {
+					return err
+				}
+				if err := i.KV().Put("weather", []byte("snow")); err != nil {
+					return err
+				}
+				return i.Announce("snow")
+			})
 			return b
 		})
 		tb.Command("weather", nil).Expect("rain")

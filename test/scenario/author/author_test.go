@@ -137,10 +137,9 @@ func TestSchedulesRunOnce(t *testing.T) {
 		tb.Wait("two ticks", func() bool { return ticks() >= 2 })
 		tb.KillLeader()
 		tb.Wait("two more", func() bool { return ticks() >= 4 })
-		keys := 0
-		for range f.bots[len(f.bots)-1].Store(t.Context()).List("at/") {
-			keys++
-		}
+		items, err := f.bots[len(f.bots)-1].Store(t.Context()).Range(botnode.Range{Prefix: "at/"})
+		must(t, err)
+		keys := len(items)
 		if n := ticks(); keys > n || keys < n-1 {
 			t.Errorf("%d ticks at %d times", n, keys)
 		}
@@ -339,7 +338,11 @@ func TestStoreWatch(t *testing.T) {
 		must(t, writer.Put("w/a", []byte("1")))
 		var seen []string
 		step := 0
-		for ch := range reader.Watch(ctx, "w/") {
+		for ch, err := range reader.Changes(ctx, "w/") {
+			if errors.Is(err, context.Canceled) {
+				break
+			}
+			must(t, err)
 			if ch.Deleted {
 				seen = append(seen, ch.Key+" gone")
 			} else {

@@ -14,13 +14,14 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/untyped"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // greeter is a bot with one command.
 func greeter(guilds ...sim.ID) *botnode.Bot {
 	b := botnode.New()
-	b.Command(dgo.SlashCommandCreate{Name: "greet", Description: "Greets"}, func(i *botnode.Interaction) error {
+	botnode.Slash(b, "greet", "Greets", func(i *botnode.Interaction, _ struct{}) error {
 		return i.Reply("hello")
 	})
 	var in []snowflake.ID
@@ -73,10 +74,10 @@ func TestCommandsStayAtDiscord(t *testing.T) {
 func TestUnregisteredCommandsAreAProblem(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		bad, choices := greeter(), []dgo.ApplicationCommandOptionChoiceString{{Name: "Spam", Value: "spam"}}
-		bad.Command(dgo.SlashCommandCreate{Name: "warn", Description: "Warns", Options: []dgo.ApplicationCommandOption{
+		untyped.Slash(bad, dgo.SlashCommandCreate{Name: "warn", Description: "Warns", Options: []dgo.ApplicationCommandOption{
 			dgo.ApplicationCommandOptionString{Name: "why", Description: "Why", Choices: choices},
 		}}, func(*botnode.Interaction) error { return nil })
-		choices[0].Name = "" // after the check of Command: it stands for a rule that only Discord knows
+		choices[0].Name = "" // after the check of Slash: it stands for a rule that only Discord knows
 		c := start(t, just(bad), setup{})
 		says := func(want string) {
 			t.Helper()

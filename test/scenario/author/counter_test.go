@@ -22,7 +22,7 @@ func TestCommandBehindASlowOneIsDeferred(t *testing.T) {
 		next := func(i *botnode.Interaction) (int64, error) { return i.KV().Increment("case", 1) }
 		tb := simbot.Start(t, func() *botnode.Bot {
 			b := botnode.New()
-			b.Command(dgo.SlashCommandCreate{Name: "ban", Description: "Bans"}, func(i *botnode.Interaction) error {
+			botnode.Slash(b, "ban", "Bans", func(i *botnode.Interaction, _ struct{}) error {
 				n, err := next(i)
 				if err := errors.Join(err, i.Defer(false)); err != nil {
 					return err
@@ -31,7 +31,7 @@ func TestCommandBehindASlowOneIsDeferred(t *testing.T) {
 				time.Sleep(4 * time.Second) // longer than an answer may take, and shorter than commits wait
 				return editing(fmt.Sprint("ban ", n))(i)
 			})
-			b.Command(dgo.SlashCommandCreate{Name: "warn", Description: "Warns"}, func(i *botnode.Interaction) error {
+			botnode.Slash(b, "warn", "Warns", func(i *botnode.Interaction, _ struct{}) error {
 				n, err := next(i)
 				if err != nil {
 					return err
@@ -56,7 +56,7 @@ func TestPrivateAnswerStaysOutOfAPublicDeferral(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		tb := simbot.Start(t, func() *botnode.Bot {
 			b := botnode.New()
-			b.Command(dgo.SlashCommandCreate{Name: "do", Description: "Does"}, func(i *botnode.Interaction) error {
+			botnode.Slash(b, "do", "Does", func(i *botnode.Interaction, _ struct{}) error {
 				outside, err := b.REST() // as botnode defers
 				if err == nil {
 					public := dgo.InteractionResponse{Type: dgo.InteractionResponseTypeDeferredCreateMessage}
@@ -70,7 +70,7 @@ func TestPrivateAnswerStaysOutOfAPublicDeferral(t *testing.T) {
 				}
 				return err
 			})
-			b.LateInteractions(botnode.InteractionsHandler)
+			b.SetOptions(botnode.InteractionsHandler, botnode.AnyAge())
 			return b
 		})
 		tb.Command("do", nil).Expect("secret")

@@ -35,7 +35,7 @@ func giveaways(drawn *atomic.Int64) *botnode.Bot {
 		}
 		drawn.Add(1)
 		var entries []string
-		for key := range c.KV().List("entries/" + name + "/") {
+		for key := range c.KV().Range(botnode.Range{Prefix: "entries/" + name + "/"}) {
 			entries = append(entries, key)
 		}
 		round, err := c.KV().Increment("rounds/"+name, 1)

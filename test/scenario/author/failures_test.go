@@ -41,7 +41,7 @@ func TestFailedCommandTellsItsUserOnce(t *testing.T) {
 		var (
 			fail     = returning(errDatabase)
 			panics   = func(*botnode.Interaction) error { panic(errDatabase) }
-			refused  = func(i *botnode.Interaction) error { return i.SendIn(1, "to no channel") }
+			refused  = func(i *botnode.Interaction) error { return i.SendMessage(1, botnode.Text("to no channel")) }
 			modal    = func(i *botnode.Interaction) error { return i.Modal(dgo.ModalCreate{CustomID: "m", Title: "M"}) }
 			accept   = (*botnode.Interaction).DeferUpdate
 			both     = returning(errors.Join(botnode.UserError("no"), errDatabase))
@@ -242,10 +242,11 @@ func TestUserErrorIsNoFailure(t *testing.T) {
 		}
 		tb := simbot.Start(t, func() *botnode.Bot {
 			b := botnode.New()
-			b.Command(dgo.SlashCommandCreate{Name: "pay", Description: "Pays", Options: []dgo.ApplicationCommandOption{
-				dgo.ApplicationCommandOptionString{Name: "for", Description: "For what", Autocomplete: true},
-			}}, func(i *botnode.Interaction) error { return decline(i.Context, i.Options().String("for")) })
-			b.Autocomplete("pay", func(i *botnode.Interaction) error { return decline(i.Context, "no") })
+			botnode.Slash(b, "pay", "Pays", func(i *botnode.Interaction, _ struct{ For *string }) error {
+				return decline(i.Context, i.Options().String("for"))
+			}, botnode.Complete("for", func(i *botnode.Interaction, _ string) ([]string, error) {
+				return nil, decline(i.Context, "no")
+			}))
 			botnode.On(b, "pay", func(c *botnode.Context, e gateway.EventMessageCreate) error {
 				return decline(c, e.Content) // also at its own messages
 			})

@@ -14,6 +14,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/storage/backupfile"
 	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/untyped"
 	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/test/datadir"
 )
@@ -26,7 +27,7 @@ func TestForgetTheRecipientOfADM(t *testing.T) {
 		b := newWhyBed(t, 1, sim.Options{}, func(*whyBed) *botnode.Bot {
 			b := botnode.New()
 			b.Intents = discord.IntentsDefault
-			b.Command(slashCommand("warn"), func(i *botnode.Interaction) error {
+			untyped.Slash(b, slashCommand("warn"), func(i *botnode.Interaction) error {
 				for _, user := range recipients {
 					if err := i.AnnounceDM(snowflake.ID(user), dgo.MessageCreate{Content: text}); err != nil {
 						return err

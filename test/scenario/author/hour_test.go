@@ -15,6 +15,7 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/untyped"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
@@ -31,7 +32,7 @@ type alarm struct{ ID, Version int }
 // became of each.
 func alarms() *botnode.Bot {
 	b := botnode.New()
-	botnode.OnTimer(b, "ring", func(c *botnode.Context, a alarm) error {
+	botnode.NewTimer(b, "ring", func(c *botnode.Context, a alarm) error {
 		if a.ID%50 == 7 && c.Attempt() == 1 {
 			return errors.New("asleep")
 		}
@@ -50,7 +51,7 @@ func alarms() *botnode.Bot {
 		}
 		for id := from; id < from+count; id++ {
 			at := time.UnixMilli(int64(begin + id*every))
-			if err := c.At("ring", at, alarm{ID: id, Version: 1}, botnode.TimerKey(strconv.Itoa(id))); err != nil {
+			if err := untyped.Timer("ring").At(c, at, alarm{ID: id, Version: 1}, botnode.TimerKey(strconv.Itoa(id))); err != nil {
 				return err
 			}
 		}
@@ -74,7 +75,7 @@ func alarms() *botnode.Bot {
 func rung(a alarm) string { return fmt.Sprintf("rung/%d/%d", a.ID, a.Version) }
 
 func takeBack(c *botnode.Context, id int) error {
-	there, err := c.CancelTimer("ring", strconv.Itoa(id))
+	there, err := untyped.Timer("ring").Cancel(c, strconv.Itoa(id))
 	if err != nil || !there {
 		return err
 	}
@@ -90,7 +91,7 @@ func replace(c *botnode.Context, id int) error {
 	if err := c.KV().Put(fmt.Sprintf("replaced/%d", id), nil); err != nil {
 		return err
 	}
-	return c.After("ring", time.Minute, alarm{ID: id, Version: 2}, botnode.TimerKey(strconv.Itoa(id)))
+	return untyped.Timer("ring").After(c, time.Minute, alarm{ID: id, Version: 2}, botnode.TimerKey(strconv.Itoa(id)))
 }
 
 // TestAnHourOfTimers: each rings once and none early, but for those that were taken back or replaced, which never do.

@@ -10,26 +10,23 @@ import (
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/untyped"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // commandBot has a bit of everything.
 func commandBot() *botnode.Bot {
 	b := botnode.New()
-	b.Command(dgo.SlashCommandCreate{Name: "greet", Description: "Greets", Options: []dgo.ApplicationCommandOption{
-		dgo.ApplicationCommandOptionString{Name: "who", Description: "Whom", Required: true, Autocomplete: true},
-		dgo.ApplicationCommandOptionInt{Name: "times", Description: "How often"},
-	}}, func(i *botnode.Interaction) error {
-		times, _ := i.Options().OptInt("times")
-		return i.Reply(strings.TrimSpace(strings.Repeat("hello "+i.Options().String("who")+" ", max(1, times))))
-	})
-	b.Autocomplete("greet", func(i *botnode.Interaction) error {
-		return i.Choices(dgo.AutocompleteChoiceString{Name: i.Completing().String("who") + "!", Value: "x"})
-	})
-	b.Command(dgo.SlashCommandCreate{Name: "config", Description: "Configures", Options: []dgo.ApplicationCommandOption{
-		dgo.ApplicationCommandOptionSubCommand{Name: "set", Description: "Sets"},
-	}}, nil)
-	b.Subcommand("config/set", func(i *botnode.Interaction) error {
+	type greeting struct {
+		Who   string `desc:"Whom"`
+		Times int    `desc:"How often" default:"1"`
+	}
+	botnode.Slash(b, "greet", "Greets", func(i *botnode.Interaction, o greeting) error {
+		return i.Reply(strings.TrimSpace(strings.Repeat("hello "+o.Who+" ", o.Times)))
+	}, botnode.Complete("who", func(_ *botnode.Interaction, typed string) ([]dgo.AutocompleteChoiceString, error) {
+		return []dgo.AutocompleteChoiceString{{Name: typed + "!", Value: "x"}}, nil
+	}))
+	botnode.Slash(b.Group("config", "Configures"), "set", "Sets", func(i *botnode.Interaction, _ struct{}) error {
 		if err := i.Defer(true); err != nil {
 			return err
 		}
@@ -104,7 +101,7 @@ func TestInteractionsSurviveTheLeader(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		c := start(t, func() *botnode.Bot {
 			b := botnode.New()
-			b.Command(slashCommand("ping"), replying("pong"))
+			untyped.Slash(b, slashCommand("ping"), replying("pong"))
 			return b
 		}, setup{nodes: 3, discord: sim.Options{Shards: 2, Guilds: 80}})
 		load := c.sim.StartLoad(sim.Load{Kind: "interaction", Rate: 100})

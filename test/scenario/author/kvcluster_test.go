@@ -6,8 +6,6 @@ import (
 	"testing"
 	"time"
 
-	dgo "github.com/disgoorg/disgo/discord"
-
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/simtest"
@@ -24,7 +22,7 @@ func TestSixtyGreetingsInOneMoment(t *testing.T) {
 		told := make(map[int64]int)
 		var last time.Time
 		b := botnode.New()
-		b.Command(dgo.SlashCommandCreate{Name: "hello", Description: "Be greeted"}, func(i *botnode.Interaction) error {
+		botnode.Slash(b, "hello", "Be greeted", func(i *botnode.Interaction, _ struct{}) error {
 			v, err := i.KV().Increment("greetings", 1)
 			if err != nil {
 				return err

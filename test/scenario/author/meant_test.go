@@ -21,6 +21,7 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/simbot"
 	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/untyped"
 	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
 )
@@ -29,12 +30,12 @@ import (
 func doBot(f func(*botnode.Interaction) error) func() *botnode.Bot {
 	return func() *botnode.Bot {
 		b := botnode.New()
-		b.Command(dgo.SlashCommandCreate{Name: "do", Description: "Does it"}, f)
-		b.Command(dgo.SlashCommandCreate{Name: "menu", Description: "Offers it"}, func(i *botnode.Interaction) error {
+		untyped.Slash(b, dgo.SlashCommandCreate{Name: "do", Description: "Does it"}, f)
+		botnode.Slash(b, "menu", "Offers it", func(i *botnode.Interaction, _ struct{}) error {
 			return i.Respond(dgo.MessageCreate{Content: "menu"}.AddActionRow(dgo.NewPrimaryButton("Do", "do")))
 		})
 		b.Component("do", f)
-		b.LateInteractions(botnode.InteractionsHandler)
+		b.SetOptions(botnode.InteractionsHandler, botnode.AnyAge())
 		return b
 	}
 }

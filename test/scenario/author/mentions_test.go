@@ -13,6 +13,7 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/simbot"
 	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/untyped"
 )
 
 // TestUsersTextPingsOnlyUsers sends "@everyone" and a user's mention in each way that a handler has.
@@ -31,7 +32,7 @@ func TestUsersTextPingsOnlyUsers(t *testing.T) {
 			return errors.Join(i.Reply("ok"), errorOf(i.FollowUp(m)))
 		},
 		"timer": func(i *botnode.Interaction, m message) error { // Reply takes no AllowedMentions
-			return errors.Join(i.Reply("ok"), i.After("remind", 0, m.Content))
+			return errors.Join(i.Reply("ok"), untyped.Timer("remind").After(i, 0, m.Content))
 		},
 	}
 	all := &dgo.AllowedMentions{Parse: []dgo.AllowedMentionType{"users", "roles", "everyone"}, RepliedUser: true}
@@ -42,9 +43,9 @@ func TestUsersTextPingsOnlyUsers(t *testing.T) {
 			tb := simbot.Start(t, func() *botnode.Bot {
 				b := botnode.New()
 				b.AllowedMentions = tt.bot
-				botnode.OnTimer(b, "remind", (*botnode.Context).Reply)
+				botnode.NewTimer(b, "remind", (*botnode.Context).Reply)
 				for way, send := range ways {
-					b.Command(dgo.SlashCommandCreate{Name: way, Description: "x"}, func(i *botnode.Interaction) error {
+					botnode.Slash(b, way, "x", func(i *botnode.Interaction, _ struct{}) error {
 						return send(i, message{Content: "@everyone " + i.User().Mention(), AllowedMentions: tt.own})
 					})
 				}

@@ -32,23 +32,21 @@ func tellPassed(i *botnode.Interaction) error {
 
 func TestMiddlewareWrapsWhatIsRegisteredAfterIt(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
-		command := func(name string, options ...dgo.ApplicationCommandOption) dgo.SlashCommandCreate {
-			return dgo.SlashCommandCreate{Name: name, Description: "x", Options: options}
-		}
+		tell := func(i *botnode.Interaction, _ struct{}) error { return tellPassed(i) }
 		tb := simbot.Start(t, func() *botnode.Bot {
 			b := botnode.New()
 			b.Use(marking("a"))
-			b.Command(command("help"), tellPassed)
-			b.Command(command("config", dgo.ApplicationCommandOptionSubCommand{Name: "set", Description: "x"}), nil)
-			b.Command(command("ask"), func(i *botnode.Interaction) error {
+			botnode.Slash(b, "help", "x", tell)
+			config := b.Group("config", "x")
+			botnode.Slash(b, "ask", "x", func(i *botnode.Interaction, _ struct{}) error {
 				i.KV().Delete("passed")
 				row := dgo.NewActionRow(dgo.NewPrimaryButton("Yes", "yes"), dgo.NewPrimaryButton("Vote", "vote/7"))
 				return i.Ask("sure", botnode.Question{Message: dgo.MessageCreate{Content: "Sure?",
 					Components: []dgo.LayoutComponent{row}}}, 0)
 			})
 			b.Use(marking("b"), marking("c"))
-			b.Command(command("ban"), tellPassed)
-			b.Subcommand("config/set", tellPassed)
+			botnode.Slash(b, "ban", "x", tell)
+			botnode.Slash(config, "set", "x", tell)
 			b.Use(marking("d"))
 			b.Component("vote/{id}", tellPassed)
 			b.Modal("form", tellPassed)

@@ -54,7 +54,7 @@ func startTickets(
 	var runs atomic.Int32
 	return simbot.Start(t, func() *botnode.Bot {
 		b := botnode.New()
-		b.Command(dgo.SlashCommandCreate{Name: "ticket", Description: "Opens one"}, func(i *botnode.Interaction) error {
+		botnode.Slash(b, "ticket", "Opens one", func(i *botnode.Interaction, _ struct{}) error {
 			api, err := i.REST()
 			if err != nil {
 				return err
@@ -161,7 +161,7 @@ func TestHowOftenAChannelIsCreated(t *testing.T) {
 		"deleted": {want: 3, run: func(r ticketRun) error {
 			channel, err := r.channel("ticket")
 			if err != nil || r.n > 2 {
-				return errors.Join(err, r.failsIn(3), r.SendIn(channel, "hello"))
+				return errors.Join(err, r.failsIn(3), r.SendMessage(channel, botnode.Text("hello")))
 			}
 			return errors.Join(errOnce, r.api.DeleteChannel(channel))
 		}},
@@ -208,7 +208,7 @@ func TestAnswerOfALaterRunFillsInTheDeferral(t *testing.T) {
 		var runs atomic.Int32
 		tb := simbot.Start(t, func() *botnode.Bot {
 			b := botnode.New()
-			b.Command(dgo.SlashCommandCreate{Name: "work", Description: "Works"}, func(i *botnode.Interaction) error {
+			botnode.Slash(b, "work", "Works", func(i *botnode.Interaction, _ struct{}) error {
 				if runs.Add(1) == 1 {
 					return errors.Join(i.Defer(false), errOnce)
 				}
@@ -226,7 +226,7 @@ func TestDeletedMessageIsSentAgain(t *testing.T) {
 		var runs atomic.Int32
 		tb := simbot.Start(t, func() *botnode.Bot {
 			b := botnode.New()
-			b.Command(dgo.SlashCommandCreate{Name: "work", Description: "Works"}, func(i *botnode.Interaction) error {
+			botnode.Slash(b, "work", "Works", func(i *botnode.Interaction, _ struct{}) error {
 				api, _ := i.REST()
 				m, err := api.CreateMessage(i.Channel().ID(), dgo.MessageCreate{Content: "working"})
 				if err == nil {

@@ -25,7 +25,7 @@ func TestCommandsTakeRetriesAndATimeout(t *testing.T) {
 				if end, _ := i.Deadline(); time.Until(end) > 30*time.Second {
 					t.Errorf("it has until %v", end)
 				}
-				return i.Send(nowhere, "hello")
+				return i.SendMessage(nowhere, botnode.Text("hello"))
 			})()
 			b.SetOptions(botnode.InteractionsHandler, botnode.Retries(2, time.Millisecond),
 				botnode.Timeout(30*time.Second))

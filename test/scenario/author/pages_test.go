@@ -10,6 +10,7 @@ import (
 	"github.com/botnode/botnode/botnodetest"
 	"github.com/botnode/botnode/internal/testkit/simbot"
 	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/untyped"
 )
 
 // bookBot's /read shows as many pages as the store says.
@@ -20,7 +21,7 @@ func bookBot() *botnode.Bot {
 			pages, err := botnode.Get[int](i.KV(), "pages")
 			return botnode.Text("%s, page %d", title, page), pages, err
 		})
-	b.Command(dgo.SlashCommandCreate{Name: "read", Description: "Shows a book", Options: []dgo.ApplicationCommandOption{
+	untyped.Slash(b, dgo.SlashCommandCreate{Name: "read", Description: "Shows a book", Options: []dgo.ApplicationCommandOption{
 		dgo.ApplicationCommandOptionString{Name: "title", Description: "Which"},
 	}}, func(i *botnode.Interaction) error { return book(i, i.Options().String("title")) })
 	return b

@@ -21,7 +21,7 @@ func waiter() *botnode.Bot {
 	b := botnode.New()
 	sure := []dgo.LayoutComponent{dgo.NewActionRow(dgo.NewPrimaryButton("Yes", "sure/yes"),
 		dgo.NewDangerButton("No", "sure/no"))}
-	b.Command(dgo.SlashCommandCreate{Name: "order", Description: "An order"}, func(i *botnode.Interaction) error {
+	botnode.Slash(b, "order", "An order", func(i *botnode.Interaction, _ struct{}) error {
 		question := botnode.Question{Message: dgo.MessageCreate{Content: "How many?"}, Within: time.Hour}
 		return i.Ask("how many", question, order{"tea"})
 	})
@@ -121,7 +121,7 @@ func TestEarlierMessagesAreNoAnswers(t *testing.T) {
 		shown := make(chan struct{})
 		tb := simbot.Start(t, func() *botnode.Bot {
 			b := quiz()
-			b.OrderHandlers(botnode.Unordered, "quiz")
+			b.SetOptions("quiz", botnode.InOrder(botnode.Unordered))
 			botnode.On(b, "holds-up-the-channel", func(c *botnode.Context, _ gateway.EventMessageCreate) error {
 				select {
 				case <-shown:
@@ -156,7 +156,7 @@ func TestMiddlewareIsAroundAnswers(t *testing.T) {
 				a botnode.Answer) error {
 				return a.Click.Reply("Fine.")
 			}, botnode.Clicks())
-			b.Command(dgo.SlashCommandCreate{Name: "ask", Description: "Asks"}, func(i *botnode.Interaction) error {
+			botnode.Slash(b, "ask", "Asks", func(i *botnode.Interaction, _ struct{}) error {
 				return i.Ask("sure",
 					botnode.Question{Message: dgo.MessageCreate{Content: "Sure?", Components: []dgo.LayoutComponent{
 						dgo.NewActionRow(dgo.NewPrimaryButton("Yes", "yes")),

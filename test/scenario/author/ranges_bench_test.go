@@ -7,8 +7,6 @@ import (
 	"testing"
 	"time"
 
-	dgo "github.com/disgoorg/disgo/discord"
-
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/botnodetest"
 )
@@ -64,7 +62,7 @@ func BenchmarkTopTen(b *testing.B) {
 
 func topTenBot(reads, others *timings) *botnode.Bot {
 	bot := botnode.New()
-	bot.Command(dgo.SlashCommandCreate{Name: "fill", Description: "x"}, func(i *botnode.Interaction) error {
+	botnode.Slash(bot, "fill", "x", func(i *botnode.Interaction, _ struct{}) error {
 		part, err := i.KV().Increment("parts", 1)
 		for n := 0; n < 1000 && err == nil; n++ {
 			err = i.KV().Put(fmt.Sprintf("top/%03d%03d", part, n), []byte("1234"))
@@ -74,10 +72,10 @@ func topTenBot(reads, others *timings) *botnode.Bot {
 		}
 		return i.Announce("filled")
 	})
-	bot.Command(dgo.SlashCommandCreate{Name: "top", Description: "x"}, func(i *botnode.Interaction) error {
+	botnode.Slash(bot, "top", "x", func(i *botnode.Interaction, _ struct{}) error {
 		var top []string
 		begun := time.Now()
-		for key := range i.KV().List("top/") {
+		for key := range i.KV().Range(botnode.Range{Prefix: "top/"}) {
 			if top = append(top, key); len(top) == 10 {
 				break
 			}
@@ -85,7 +83,7 @@ func topTenBot(reads, others *timings) *botnode.Bot {
 		reads.add(time.Since(begun))
 		return i.Reply(fmt.Sprint(top))
 	})
-	bot.Command(dgo.SlashCommandCreate{Name: "other", Description: "x"}, func(i *botnode.Interaction) error {
+	botnode.Slash(bot, "other", "x", func(i *botnode.Interaction, _ struct{}) error {
 		if _, err := i.KV().Increment("others", 1); err != nil {
 			return err
 		}

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	dgo "github.com/disgoorg/disgo/discord"
 	"github.com/disgoorg/snowflake/v2"
 
 	"github.com/botnode/botnode"
@@ -15,13 +14,14 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/testkit/simbot"
 	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/untyped"
 	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
 )
 
 // telling registers a command that announces what f returns.
 func telling(b *botnode.Bot, name string, f func(kv *botnode.KV) (any, error)) {
-	b.Command(dgo.SlashCommandCreate{Name: name, Description: "x"}, func(i *botnode.Interaction) error {
+	botnode.Slash(b, name, "x", func(i *botnode.Interaction, _ struct{}) error {
 		told, err := f(i.KV())
 		if err != nil {
 			return err
@@ -124,9 +124,9 @@ func TestTypedValuesAndRefusedPrefixes(t *testing.T) {
 func TestRankingAndItsDeletionOutliveTheLeader(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		f := &fleet{make: func(_ int, b *botnode.Bot) {
-			botnode.OnTimer(b, "remind", func(c *botnode.Context, text string) error { return c.Reply(text) })
-			b.Command(dgo.SlashCommandCreate{Name: "remind", Description: "x"}, func(i *botnode.Interaction) error {
-				return errors.Join(i.After("remind", time.Hour, "Tea!"), i.Announce("Later."))
+			botnode.NewTimer(b, "remind", func(c *botnode.Context, text string) error { return c.Reply(text) })
+			botnode.Slash(b, "remind", "x", func(i *botnode.Interaction, _ struct{}) error {
+				return errors.Join(untyped.Timer("remind").After(i, time.Hour, "Tea!"), i.Announce("Later."))
 			})
 			telling(b, "fill", func(kv *botnode.KV) (any, error) {
 				xp := kv.Ranking("b/1/xp")
@@ -182,7 +182,7 @@ func TestDeletedPrefixLeavesNoKeys(t *testing.T) {
 				err = errors.Join(err, n.WriteKeys(c.ctx, "default", changes))
 			}
 			must(t, errors.Join(err, store.Put("kept", nil), store.Ranking("xp").Clear()))
-			if got := keysOf(store.Items("")); got != "[kept] <nil>" {
+			if got := keysOf(store.Range(botnode.Range{})); got != "[kept] <nil>" {
 				t.Errorf("rules %d: %s", rules, got)
 			}
 			wait.Until(t, "the keys are swept", func() bool {

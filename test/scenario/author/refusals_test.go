@@ -22,6 +22,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/testkit/simbot"
 	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/untyped"
 	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
 )
@@ -32,7 +33,7 @@ const nowhere = 404
 func TestWhatIsNotRetried(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		refused := func(c *botnode.Context) error {
-			err := c.Send(nowhere, "hello")
+			err := c.SendMessage(nowhere, botnode.Text("hello"))
 			if !disgorest.IsJSONErrorCode(err, disgorest.JSONErrorCodeUnknownChannel) || !botnode.Refused(err) {
 				t.Errorf("Send returns %v", err)
 			}
@@ -81,11 +82,11 @@ func TestRefusedQuestionEndsUnanswered(t *testing.T) {
 		var committed atomic.Bool
 		tb := simbot.Start(t, func() *botnode.Bot {
 			b := botnode.New()
-			b.Command(dgo.SlashCommandCreate{Name: "order", Description: "Orders"}, func(i *botnode.Interaction) error {
+			botnode.Slash(b, "order", "Orders", func(i *botnode.Interaction, _ struct{}) error {
 				q := botnode.Question{Message: dgo.MessageCreate{Content: "How many?"}, Within: time.Hour}
-				return errors.Join(i.Reply("asking"), i.After("committed", 0, 0), i.Context.Ask("count", q, 0))
+				return errors.Join(i.Reply("asking"), untyped.Timer("committed").After(i, 0, 0), i.Context.Ask("count", q, 0))
 			})
-			botnode.OnTimer(b, "committed", func(*botnode.Context, int) error {
+			botnode.NewTimer(b, "committed", func(*botnode.Context, int) error {
 				committed.Store(true)
 				return nil
 			})
@@ -127,8 +128,8 @@ func TestDeletedLogChannelIsNoProblem(t *testing.T) {
 		const messages = 500 // their letters are larger than the backlog may be
 		var told atomic.Int32
 		c := start(t, just(logBot(func(c *botnode.Context, r botnode.Refusal) error {
-			if r.Code != disgorest.JSONErrorCodeUnknownChannel || r.Channel == 0 || r.Message == nil || c.Guild() == 0 {
-				t.Errorf("told %+v in guild %d", r, c.Guild())
+			if r.Code != disgorest.JSONErrorCodeUnknownChannel || r.Channel == 0 || r.Message == nil || c.Origin().Guild == 0 {
+				t.Errorf("told %+v in guild %d", r, c.Origin().Guild)
 			}
 			if told.Add(1) > 1 {
 				return nil
@@ -196,7 +197,7 @@ func TestClosedDMsCostOneRequestEach(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		tb := simbot.Start(t, func() *botnode.Bot {
 			b := botnode.New()
-			botnode.OnTimer(b, "remind", func(c *botnode.Context, user snowflake.ID) error {
+			botnode.NewTimer(b, "remind", func(c *botnode.Context, user snowflake.ID) error {
 				client, err := c.REST()
 				if err != nil {
 					return err
@@ -205,10 +206,10 @@ func TestClosedDMsCostOneRequestEach(t *testing.T) {
 				if err != nil {
 					return err
 				}
-				return c.SendIn(dm.ID(), "tea")
+				return c.SendMessage(dm.ID(), botnode.Text("tea"))
 			})
 			botnode.On(b, "set", func(c *botnode.Context, e gateway.EventMessageCreate) error {
-				return c.After("remind", 0, e.Author.ID)
+				return untyped.Timer("remind").After(c, 0, e.Author.ID)
 			})
 			b.OnRefused(func(c *botnode.Context, r botnode.Refusal) error {
 				return c.KV().Add(fmt.Sprint(r.Handler, r.Code), 1)

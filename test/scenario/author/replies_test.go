@@ -16,6 +16,7 @@ import (
 	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/testkit/simbot"
 	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/untyped"
 	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
 )
@@ -78,7 +79,7 @@ func sceneBot(scenes map[string]scene, run func(i *botnode.Interaction, name str
 				return i.Respond(botnode.Text("menu").AddActionRow(dgo.NewPrimaryButton("Do", name)))
 			}
 		}
-		b.Command(dgo.SlashCommandCreate{Name: name, Description: "Plays"}, play)
+		untyped.Slash(b, dgo.SlashCommandCreate{Name: name, Description: "Plays"}, play)
 	}
 	return b
 }

@@ -4,17 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"testing"
 	"time"
 
-	dgo "github.com/disgoorg/disgo/discord"
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/internal/testkit/simbot"
 	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/untyped"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
@@ -48,15 +47,15 @@ func expectReserved(t *testing.T, kv keyWriter, more ...error) {
 func TestReservedKeysAreHiddenAndRefused(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		f := &fleet{make: func(_ int, b *botnode.Bot) {
-			botnode.OnTimer(b, "remind", func(c *botnode.Context, text string) error { return c.Reply(text) })
-			b.Command(dgo.SlashCommandCreate{Name: "remind", Description: "x"}, func(i *botnode.Interaction) error {
-				return errors.Join(i.After("remind", time.Hour, "Tea!", botnode.TimerKey("tea")),
+			botnode.NewTimer(b, "remind", func(c *botnode.Context, text string) error { return c.Reply(text) })
+			botnode.Slash(b, "remind", "x", func(i *botnode.Interaction, _ struct{}) error {
+				return errors.Join(untyped.Timer("remind").After(i, time.Hour, "Tea!", botnode.TimerKey("tea")),
 					i.KV().Put("a", nil), i.KV().Put("botnode", nil), i.KV().Put("z", nil), i.Announce("Later."))
 			})
-			b.Command(dgo.SlashCommandCreate{Name: "reset", Description: "x"}, func(i *botnode.Interaction) error {
+			botnode.Slash(b, "reset", "x", func(i *botnode.Interaction, _ struct{}) error {
 				expectReserved(t, i.KV(), errorOf(i.KV().Increment("botnode/new", 1)))
 				var deleted []string
-				for key := range i.KV().List("") {
+				for key := range i.KV().Range(botnode.Range{}) {
 					i.KV().Delete(key)
 					deleted = append(deleted, key)
 				}
@@ -69,11 +68,12 @@ func TestReservedKeysAreHiddenAndRefused(t *testing.T) {
 		ctx := bounded(t)
 		store, want := f.bots[0].Store(ctx), []string{"a", "botnode", "z"}
 		expectReserved(t, store, store.Delete("botnode/timer/remind/tea"))
-		if got := slices.Sorted(maps.Keys(maps.Collect(store.List("")))); !slices.Equal(got, want) {
+		if got := keysOf(store.Range(botnode.Range{})); got != fmt.Sprint(want, nil) {
 			t.Errorf("listed %q", got)
 		}
 		var watched []string
-		for change := range store.Watch(ctx, "") {
+		for change, err := range store.Changes(ctx, "") {
+			must(t, err)
 			if watched = append(watched, change.Key); change.Key == "z" {
 				break
 			}
@@ -96,7 +96,7 @@ func TestOldKeysUnderTheReservedPrefixAreNotLost(t *testing.T) {
 		const old = "botnode/mine/1"
 		must(t, c.PutKV(ctx, old, []byte("one")))
 		wait.Until(t, "the log names the hidden key", func() bool {
-			if items, err := b.Store(ctx).Items("botnode/"); err != nil || len(items) > 0 {
+			if items, err := b.Store(ctx).Range(botnode.Range{Prefix: "botnode/"}); err != nil || len(items) > 0 {
 				t.Fatalf("listed %q, %v", items, err)
 			}
 			return c.warnings("reserved_key").FilterField(zap.String("key", old)).Len() == 1
@@ -110,7 +110,7 @@ func TestOldKeysUnderTheReservedPrefixAreNotLost(t *testing.T) {
 		c.newBot = just(b)
 		c.restart("joe")
 		must(t, b.Store(ctx).Put("botnode/mine/2", []byte("two")))
-		if items, err := b.Store(ctx).Items(""); err != nil ||
+		if items, err := b.Store(ctx).Range(botnode.Range{}); err != nil ||
 			fmt.Sprintf("%s", items) != "[{botnode/mine/1 one} {botnode/mine/2 two}]" {
 			t.Errorf("listed %q, %v", items, err)
 		}
@@ -132,7 +132,7 @@ func TestStoreThatCannotBeReadSaysSo(t *testing.T) {
 			}
 			return all
 		}
-		if all := append(errorsOfChanges(), errorOf(store.Items(""))); !slices.Equal(all,
+		if all := append(errorsOfChanges(), errorOf(store.Range(botnode.Range{}))); !slices.Equal(all,
 			[]error{botnode.ErrNotRunning, botnode.ErrNotRunning}) {
 			t.Errorf("without a node: %v", all)
 		}
@@ -141,15 +141,9 @@ func TestStoreThatCannotBeReadSaysSo(t *testing.T) {
 		_, kill, err := c.Outside("joe") // in no cluster, so without the bot
 		must(t, err)
 		defer kill()
-		unknown := errorOf(store.Items(""))
+		unknown := errorOf(store.Range(botnode.Range{}))
 		if all := errorsOfChanges(); unknown == nil || !slices.Equal(all, []error{unknown, context.Canceled}) {
 			t.Errorf("without the bot: %v, and %v", unknown, all)
-		}
-		for key := range store.List("") {
-			t.Errorf("listed %q", key)
-		}
-		if c.warnings("store_not_read").Len() != 1 {
-			t.Error("List has logged no error")
 		}
 	})
 }

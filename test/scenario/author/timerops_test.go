@@ -15,7 +15,7 @@ import (
 func TestOperatorsRunTimers(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		b := botnode.New()
-		botnode.OnTimer(b, "count", func(c *botnode.Context, by int64) error { return c.KV().Add("counted", by) })
+		count := botnode.NewTimer(b, "count", func(c *botnode.Context, by int64) error { return c.KV().Add("counted", by) })
 		c := start(t, just(b), setup{})
 		ctx, host := c.ctx, c.Net().Host()
 		ln, web := simtest.Listen(t, host), simtest.Client(t, host)
@@ -25,9 +25,9 @@ func TestOperatorsRunTimers(t *testing.T) {
 		defer func() { must(t, server.Stop(ctx)) }()
 		client := &api.Client{BaseURL: server.Addr(), HTTP: web}
 		store := b.Store(ctx)
-		must(t, store.After("count", 24*time.Hour, 3, botnode.TimerKey("a")))
-		must(t, store.After("count", 25*time.Hour, 40, botnode.TimerKey("b")))
-		must(t, store.After("count", 26*time.Hour, 500, botnode.TimerKey("c")))
+		must(t, count.After(store, 24*time.Hour, 3, botnode.TimerKey("a")))
+		must(t, count.After(store, 25*time.Hour, 40, botnode.TimerKey("b")))
+		must(t, count.After(store, 26*time.Hour, 500, botnode.TimerKey("c")))
 		must(t, client.CancelTimer(ctx, "count", "a"))
 		must(t, client.RunTimer(ctx, "count", "b"))
 		wait.Until(t, "the function has run", func() bool {

@@ -13,6 +13,7 @@ import (
 	"github.com/botnode/botnode/botnodetest"
 	"github.com/botnode/botnode/internal/testkit/simbot"
 	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/untyped"
 )
 
 type reminder struct{ User, Text string }
@@ -20,7 +21,7 @@ type reminder struct{ User, Text string }
 // reminders takes "in 3h tea", "never tea" and "now tea".
 func reminders() *botnode.Bot {
 	b := botnode.New()
-	botnode.OnTimer(b, "remind", func(c *botnode.Context, r reminder) error {
+	botnode.NewTimer(b, "remind", func(c *botnode.Context, r reminder) error {
 		if _, err := c.KV().Increment("reminded", 1); err != nil {
 			return err
 		}
@@ -31,19 +32,19 @@ func reminders() *botnode.Bot {
 		r := reminder{User: e.Author.ID.String(), Text: text}
 		switch word {
 		case "never":
-			there, err := c.CancelTimer("remind", text)
+			there, err := untyped.Timer("remind").Cancel(c, text)
 			if err != nil {
 				return err
 			}
 			return c.Reply(fmt.Sprintf("there: %v", there))
 		case "now":
-			return c.After("remind", 0, r)
+			return untyped.Timer("remind").After(c, 0, r)
 		}
 		d, err := time.ParseDuration(word)
 		if err != nil {
 			return nil
 		}
-		return c.After("remind", d, r, botnode.TimerKey(text))
+		return untyped.Timer("remind").After(c, d, r, botnode.TimerKey(text))
 	})
 	return b
 }
@@ -56,7 +57,7 @@ func TestTakenBackWhileItRuns(t *testing.T) {
 		held, goOn := context.WithCancel(t.Context())
 		tb := simbot.Start(t, func() *botnode.Bot {
 			b := botnode.New()
-			botnode.OnTimer(b, "refund", func(c *botnode.Context, coins int64) error {
+			botnode.NewTimer(b, "refund", func(c *botnode.Context, coins int64) error {
 				if coins == 7 {
 					close(begun)
 					<-held.Done()
@@ -65,9 +66,9 @@ func TestTakenBackWhileItRuns(t *testing.T) {
 			})
 			botnode.On(b, "bets", func(c *botnode.Context, e gateway.EventMessageCreate) error {
 				if e.Content == "bet" {
-					return c.After("refund", 0, 7, botnode.TimerKey("bet"))
+					return untyped.Timer("refund").After(c, 0, 7, botnode.TimerKey("bet"))
 				}
-				there, err := c.CancelTimer("refund", "bet")
+				there, err := untyped.Timer("refund").Cancel(c, "bet")
 				if err == nil && there {
 					err = c.KV().Add("won", 7)
 				}

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"testing"
 
-	dgo "github.com/disgoorg/disgo/discord"
-
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/simbot"
@@ -29,7 +27,7 @@ func TestAnswerInPlaceOfADeferralIsShownOnceThoughItsResponseIsLost(t *testing.T
 			deferred := make(chan struct{})
 			tb := simbot.Start(t, func() *botnode.Bot {
 				b := botnode.New()
-				b.Command(dgo.SlashCommandCreate{Name: "do", Description: "Does it"}, func(i *botnode.Interaction) error {
+				botnode.Slash(b, "do", "Does it", func(i *botnode.Interaction, _ struct{}) error {
 					<-deferred
 					return inTurn(i, acts)
 				})

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	dgo "github.com/disgoorg/disgo/discord"
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode"
@@ -44,12 +43,9 @@ func (c *commandCounter) count(what string) int {
 func clumsyBot() *botnode.Bot {
 	b := botnode.New()
 	fail := func(*botnode.Interaction) error { return errors.New("no database") }
-	b.Command(dgo.SlashCommandCreate{Name: "shop", Description: "Sells", Options: []dgo.ApplicationCommandOption{
-		dgo.ApplicationCommandOptionSubCommand{Name: "buy", Description: "Buys"},
-		dgo.ApplicationCommandOptionSubCommand{Name: "look", Description: "Looks"},
-	}}, nil)
-	b.Subcommand("shop/buy", fail)
-	b.Subcommand("shop/look", func(*botnode.Interaction) error { return nil })
+	shop := b.Group("shop", "Sells")
+	botnode.Slash(shop, "buy", "Buys", func(i *botnode.Interaction, _ struct{}) error { return fail(i) })
+	botnode.Slash(shop, "look", "Looks", func(*botnode.Interaction, struct{}) error { return nil })
 	b.Component("item/{id}", fail)
 	return b
 }
@@ -88,7 +84,7 @@ func TestFailedCommandsAreNamedAndOver(t *testing.T) {
 
 		// Who wants interactions of any age can have them again.
 		late := clumsyBot()
-		late.LateInteractions(botnode.InteractionsHandler)
+		late.SetOptions(botnode.InteractionsHandler, botnode.AnyAge())
 		c.newBot = just(late)
 		c.restart("joe")
 		c.settle()

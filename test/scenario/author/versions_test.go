@@ -14,6 +14,7 @@ import (
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/simbot"
 	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/untyped"
 )
 
 // TestCommandOfAnotherVersion isn't run with zeros: its user is asked to try again.
@@ -21,7 +22,7 @@ func TestCommandOfAnotherVersion(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		tb := simbot.Start(t, func() *botnode.Bot {
 			b := botnode.New()
-			b.Command(dgo.SlashCommandCreate{Name: "pay", Description: "Pay", Options: []dgo.ApplicationCommandOption{
+			untyped.Slash(b, dgo.SlashCommandCreate{Name: "pay", Description: "Pay", Options: []dgo.ApplicationCommandOption{
 				dgo.ApplicationCommandOptionInt{Name: "amount", Description: "How much"},
 			}}, func(i *botnode.Interaction) error {
 				return i.Reply(fmt.Sprint("paid ", i.Options().Int("amount")))
@@ -55,14 +56,14 @@ func TestVersionChecksCanBeSkipped(t *testing.T) {
 		type now struct{ Amount, Fee int }
 		tb := simbot.Start(t, func() *botnode.Bot {
 			b := botnode.New()
-			b.Command(dgo.SlashCommandCreate{Name: "pay", Description: "Pay"}, func(i *botnode.Interaction) error {
-				if i.After("pay", 0, 7) == nil {
+			botnode.Slash(b, "pay", "Pay", func(i *botnode.Interaction, _ struct{}) error {
+				if untyped.Timer("pay").After(i, 0, 7) == nil {
 					t.Error("a value that can't be read at all is accepted")
 				}
-				return i.After("pay", 0, before{Coins: 1, Fee: i.Options().Int("coins")})
+				return untyped.Timer("pay").After(i, 0, before{Coins: 1, Fee: i.Options().Int("coins")})
 			})
-			botnode.OnTimer(b, "pay", func(c *botnode.Context, v now) error { return c.Reply(fmt.Sprint(v)) })
-			b.LateInteractions(botnode.InteractionsHandler)
+			botnode.NewTimer(b, "pay", func(c *botnode.Context, v now) error { return c.Reply(fmt.Sprint(v)) })
+			b.SetOptions(botnode.InteractionsHandler, botnode.AnyAge())
 			b.SkipVersionChecks = true
 			return b
 		})
@@ -84,7 +85,7 @@ func TestTimerOfTheWrongType(t *testing.T) {
 			return bot
 		}, botnodetest.Nodes(1))
 		for _, value := range []any{7, struct{ User, What string }{"1", "tea"}} {
-			if err := bot.Store(t.Context()).After("remind", time.Hour, value); err == nil {
+			if err := untyped.Timer("remind").After(bot.Store(t.Context()), time.Hour, value); err == nil {
 				t.Errorf("%+v is accepted", value)
 			}
 		}

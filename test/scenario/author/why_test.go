@@ -22,6 +22,7 @@ import (
 	"github.com/botnode/botnode/internal/author/interactions"
 	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/untyped"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
@@ -57,12 +58,12 @@ func unreliable(bed *whyBed) *botnode.Bot {
 	}, botnode.Filter(func(raw []byte) bool { return bytes.Contains(raw, []byte(" ?hang")) }),
 		botnode.Timeout(50*time.Millisecond), botnode.Retries(0, time.Millisecond))
 	once := b.With(botnode.Retries(0, time.Millisecond))
-	once.Command(slashCommand("panic"), func(*botnode.Interaction) error { panic("no such luck") })
-	once.With(botnode.Timeout(50*time.Millisecond)).Command(slashCommand("hang"), func(i *botnode.Interaction) error {
+	untyped.Slash(once, slashCommand("panic"), func(*botnode.Interaction) error { panic("no such luck") })
+	untyped.Slash(once.With(botnode.Timeout(50*time.Millisecond)), slashCommand("hang"), func(i *botnode.Interaction) error {
 		<-i.Done()
 		return i.Err()
 	})
-	b.With(botnode.OwnerOnly()).Command(slashCommand("owner"), func(i *botnode.Interaction) error {
+	untyped.Slash(b.With(botnode.OwnerOnly()), slashCommand("owner"), func(i *botnode.Interaction) error {
 		return i.Reply("ok")
 	})
 	return b
@@ -214,8 +215,8 @@ func TestWhyNamesWhatMadeAnAnswerLate(t *testing.T) {
 		b := newWhyBed(t, 3, sim.Options{}, func(*whyBed) *botnode.Bot {
 			b := botnode.New()
 			b.OnError(nil) // so nothing is deferred
-			b.Command(slashCommand("ping"), func(i *botnode.Interaction) error { return i.Reply("pong") })
-			b.Command(slashCommand("slow"), func(i *botnode.Interaction) error {
+			untyped.Slash(b, slashCommand("ping"), func(i *botnode.Interaction) error { return i.Reply("pong") })
+			untyped.Slash(b, slashCommand("slow"), func(i *botnode.Interaction) error {
 				return errors.Join(pause.For(i, overdue), i.Reply("at last"))
 			})
 			return b
