@@ -117,18 +117,6 @@ func (a *announcement) readFiles(limit int) error {
 	return err
 }
 
-// rulesAllAnnouncements is the first version of the cluster's rules under which every node knows all fields of an
-// announcement.
-const rulesAllAnnouncements = 7
-
-// storesAllAnnouncements reports whether every node of the cluster can send every kind of announcement.
-func (rt *runtime) storesAllAnnouncements() (yes bool) {
-	if n := rt.node.Load(); n != nil {
-		n.View(func(s *fsm.State) { yes = s.Rules >= rulesAllAnnouncements })
-	}
-	return yes
-}
-
 // storedMessage is a message that survives encoding and decoding as JSON unchanged.
 type storedMessage struct{ dgo.MessageCreate }
 
@@ -260,11 +248,7 @@ func (c *Context) announce(a announcement) error {
 	c.kv.txn.DependOnUpdates() // the message may show the results of Update
 	a.Quiet = c.handler == refusalListener
 	err := c.rt.bot.checkTimer(a.function)
-	plain := a.User == 0 && len(a.Files) == 0 && a.Update == nil && !a.Notice
 	switch {
-	case errors.Is(err, ErrNotYet), !plain && !c.rt.storesAllAnnouncements():
-		// An older node couldn't send the stored announcement, and the bot must keep working during its upgrade.
-		return c.deliverNow(a)
 	case c.failed: // nothing will commit
 		a.Notice = true
 		return c.deliverNow(a)
@@ -329,7 +313,7 @@ func (c *Context) announceAnswers() error {
 	first.Next = c.answers[1:]
 	first.follow(c.api.Answer())
 	if !first.Edit {
-		first.Public = c.cancelDeferral() && c.wouldBePublic(&first) && c.rt.storesAllAnnouncements()
+		first.Public = c.cancelDeferral() && c.wouldBePublic(&first)
 		c.deferIfCommitWaits(&first)
 	}
 	return c.setTimerAfter(answerer, 0, first, TimerKey(first.key))

@@ -129,11 +129,7 @@ func (c *Context) surviveDeletedDeferral(h *handler) {
 // defersWithoutOption reports whether an interaction of this age is deferred although its handler lacks AutoDefer.
 func (c *Context) defersWithoutOption(age time.Duration) bool {
 	tooLate := c.repeat && age > interactions.AnswerWindow
-	if tooLate || c.rt.bot.hideErrors {
-		return false
-	}
-	// A node of an older version would take the deferral for one that its handler has sent.
-	return c.rt.storesAllAnnouncements()
+	return !tooLate && !c.rt.bot.hideErrors
 }
 
 // timeToDeferral returns the age at which the interaction is to be deferred, counted from when it was read from the

@@ -437,9 +437,6 @@ func (c *Context) announceFailure(e *userError, dropped bool) ([]fsm.KVChange, e
 		return nil, c.withdrawDeferral()
 	}
 	a := c.notice(e)
-	if !c.rt.storesAllAnnouncements() {
-		return nil, c.announce(a)
-	}
 	setting := timerSetting{key: a.key, origin: c.Origin(), urgent: true}
 	ch, err := c.rt.bot.timer(answerer, c.Now(), a, setting, nil)
 	switch {

@@ -29,7 +29,7 @@ func (c *Context) recordModal() {
 		return
 	}
 	n := c.rt.node.Load()
-	if c.hasOpenedModal() || !allows(n, fsm.KindAddHistory) {
+	if c.hasOpenedModal() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(c, recordModalTimeout)

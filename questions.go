@@ -121,10 +121,6 @@ const (
 	answerListener = "botnode.answers"  // the handler that looks for answers among messages
 )
 
-// rulesManyQuestions is the first version of the cluster's rules under which a channel can have several open questions
-// to anyone, each under a key of its own.
-const rulesManyQuestions = 8
-
 // Ask asks a question. The answer goes to the function that [OnAnswer] registered under name, together with value. The
 // question is sent when the handler's writes commit.
 //
@@ -164,7 +160,7 @@ func (c *Context) ask(name string, q Question, value any, to func(snowflake.ID, 
 	key := questionKey(q.Channel, q.User)
 	within := cmp.Or(q.Within, questions.DefaultWithin)
 	switch {
-	case len(open.Clicks) > 0 && q.Anyone && c.rt.rules() >= rulesManyQuestions:
+	case len(open.Clicks) > 0 && q.Anyone:
 		key += "/" + c.Key() + "." + strconv.Itoa(c.timers)
 		open.ID = key
 	case len(open.Clicks) > 0:

@@ -64,7 +64,7 @@ var _ shard.Handlers = (*runtime)(nil)
 func newRuntime(b *Bot, name string) *runtime {
 	rt := &runtime{bot: b, name: name, filters: b.filtersByEvent()}
 	rt.drafts = drafts.New(drafts.Node{
-		State: rt.readBot, Changed: rt.changed, Rules: rt.rules, Generation: rt.generation, Wall: rt.now,
+		State: rt.readBot, Changed: rt.changed, Generation: rt.generation, Wall: rt.now,
 	})
 	rt.jobs = jobs.New(rt.log)
 	rt.mentions = restclient.NewMentions(b.AllowedMentions, rt.warnMentionSuppressed)

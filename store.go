@@ -328,15 +328,7 @@ func (kv *KV) DeletePrefix(prefix string) error {
 	if err := checkPrefix(prefix); err != nil {
 		return err
 	}
-	if kv.bot.deletesPrefixes() {
-		return kv.change(fsm.KVChange{Key: prefix, DeletePrefix: true})
-	}
-	for key := range kv.Range(Range{Prefix: prefix}) {
-		if fsm.PrefixDeletes(prefix, key) {
-			kv.Delete(key)
-		}
-	}
-	return nil
+	return kv.change(fsm.KVChange{Key: prefix, DeletePrefix: true})
 }
 
 // DeletePrefix removes all keys and rankings that begin with a prefix: see [KV.DeletePrefix].
@@ -344,16 +336,7 @@ func (s *Store) DeletePrefix(prefix string) error {
 	if err := checkPrefix(prefix); err != nil {
 		return err
 	}
-	if s.bot.deletesPrefixes() {
-		return s.change(fsm.KVChange{Key: prefix, DeletePrefix: true})
-	}
-	items, err := s.Range(Range{Prefix: prefix})
-	for _, item := range items {
-		if err == nil && fsm.PrefixDeletes(prefix, item.Key) {
-			err = s.Delete(item.Key)
-		}
-	}
-	return err
+	return s.change(fsm.KVChange{Key: prefix, DeletePrefix: true})
 }
 
 func checkPrefix(prefix string) error {
@@ -369,15 +352,6 @@ func checkPrefix(prefix string) error {
 			prefix)
 	}
 	return nil
-}
-
-// deletesPrefixes reports whether all nodes can delete a prefix in one step. If not, the keys are deleted one by one.
-func (b *Bot) deletesPrefixes() bool {
-	if b == nil {
-		return false
-	}
-	rt := b.rt.Load()
-	return rt != nil && rt.rules() >= fsm.RulesRanges
 }
 
 // Updater is a store for [Get], [Put] and [Update]: a handler's KV, or a Store.

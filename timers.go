@@ -19,7 +19,6 @@ import (
 	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/events/jsonscan"
 	"github.com/botnode/botnode/internal/operator/errs"
-	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/shard"
 )
 
@@ -136,7 +135,8 @@ func forUser(id snowflake.ID) TimerOption {
 	return func(s *timerSetting) { s.origin.User = cmp.Or(id, s.origin.User) }
 }
 
-// ErrNotYet is returned for a feature that is unavailable until all nodes run a newer version of botnode.
+// ErrNotYet is returned for a feature that is unavailable until all nodes run a newer version of botnode. No feature
+// of this version returns it.
 var ErrNotYet = errors.New("botnode: this feature needs a newer botnode version on all nodes: finish the upgrade")
 
 // setTimerAfter sets a timer of the named function when the handler's writes commit, or not at all.
@@ -220,12 +220,6 @@ func (s *Store) cancelTimer(function, key string) (bool, error) {
 	if err := s.bot.checkTimer(function); err != nil {
 		return false, err
 	}
-	_, n, _ := s.bot.running() // checkTimer has already found the node
-	var rules uint64
-	n.View(func(state *fsm.State) { rules = state.Rules })
-	if rules < fsm.RulesFiredVersion {
-		return false, ErrNotYet
-	}
 	ch := fsm.KVChange{Key: fsm.TimerKey(function, key), Delete: true}
 	for {
 		var version uint64
@@ -301,22 +295,13 @@ func (b *Bot) timer(
 	return ch, nil
 }
 
-// checkTimer refuses timers of unregistered functions. It refuses all timers while the cluster
-// has an older node, which wouldn't fire them.
+// checkTimer refuses timers of unregistered functions. It also fails while the node isn't running.
 func (b *Bot) checkTimer(function string) error {
 	if h := b.handlers[function]; h == nil || h.event != fsm.EventTimer {
 		return fmt.Errorf("botnode: no function %q is registered with NewTimer", function)
 	}
-	_, n, err := b.running()
-	if err == nil && !allows(n, fsm.KindFire) {
-		err = ErrNotYet
-	}
+	_, _, err := b.running()
 	return err
-}
-
-func allows(n *node.Node, kind fsm.Kind) (yes bool) {
-	n.View(func(s *fsm.State) { yes = s.Allows(kind) })
-	return yes
 }
 
 // timerFunctions returns the names of the functions that are registered with NewTimer.
@@ -332,8 +317,6 @@ func (b *Bot) timerFunctions() (names []string) {
 // TimerOnce drops duplicates, such as a web hook that is delivered twice. The first call with an id sets the timer. For
 // the duration window, further calls with the same function and id do nothing and return nil. That holds on every node,
 // and whether the first timer is pending, has run or was canceled. The id isn't the timer's key, which [TimerKey] sets.
-//
-// With a [Store] the error is [ErrNotYet] until all nodes run a version of botnode that has this option.
 func TimerOnce(id string, window time.Duration) TimerOption {
 	return func(s *timerSetting) { s.once = &timerOnce{id, window} }
 }
@@ -389,9 +372,6 @@ func (s *Store) setOnce(timer fsm.KVChange, function string, once *timerOnce) er
 	seen, err := once.record(function, s.bot.Now())
 	if err != nil {
 		return err
-	}
-	if s.bot.rt.Load().rules() < fsm.RulesWriteAlso {
-		return ErrNotYet
 	}
 	for {
 		var item fsm.KVItem

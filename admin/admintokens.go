@@ -63,9 +63,6 @@ func (t *clusterTokens) create(q *request) error {
 		if _, taken := st.AdminTokens().Token(b.Name); taken {
 			return nil, adminTokens.taken(b.Name)
 		}
-		if right == fsm.AdminDeploy && !st.Allows(fsm.KindWriteFiles) {
-			return nil, oldRules(st, "deploys")
-		}
 		if right == fsm.AdminDeploy && !st.AdminTokens().Any() {
 			err := fmt.Errorf("%w: the first admin token must have the admin right", errs.ErrRefused)
 			return nil, errs.WithHint(err, access.HintFirstDeploy)

@@ -18,18 +18,17 @@ import (
 type urlRoutes struct {
 	log   *zap.Logger
 	key   string
-	kind  fsm.Kind
 	check func(address string) error
 	// command returns the command that gives a bot a URL, or none.
 	command func(b *fsm.Bot, address string) fsm.Command
 }
 
 func webhookRoutes(log *zap.Logger) urlRoutes {
-	return urlRoutes{log, "alert_webhook", fsm.KindSetAlertWebhook, checkWebhook, webhookCommand}
+	return urlRoutes{log, "alert_webhook", checkWebhook, webhookCommand}
 }
 
 func heartbeatRoutes(log *zap.Logger) urlRoutes {
-	return urlRoutes{log, "heartbeat_url", fsm.KindSetHeartbeat, CheckHeartbeatURL, heartbeatCommand}
+	return urlRoutes{log, "heartbeat_url", CheckHeartbeatURL, heartbeatCommand}
 }
 
 func webhookCommand(b *fsm.Bot, address string) fsm.Command {
@@ -54,9 +53,6 @@ func (r urlRoutes) set(q *request) error {
 func (r urlRoutes) drop(q *request) error { return r.change(q, "") }
 
 func (r urlRoutes) change(q *request, address string) error {
-	if err := q.needsRules(r.kind, "the setting "+r.key); err != nil {
-		return err
-	}
 	var cmd fsm.Command
 	bot, err := q.viewCommitted(func(b *fsm.Bot) error {
 		cmd = r.command(b, address)

@@ -66,16 +66,6 @@ func (a accountRoutes) createClientKey(q *request) error {
 				"valid rights: events, rest, read, catchup, defer")
 		}
 	}
-	if rights.Has(fsm.RightCatchUp) {
-		if err := q.needsRules(fsm.KindOffer, "keys with the catchup right"); err != nil {
-			return err
-		}
-	}
-	if rights.Has(fsm.RightDefer) {
-		if err := q.needsRules(fsm.KindPutDeferral, "keys with the defer right"); err != nil {
-			return err
-		}
-	}
 	key, err := a.makeClientKey(q, bot, b.Name, rights)
 	if err != nil {
 		return err

@@ -155,11 +155,11 @@ func (q *request) configure(ctx context.Context, bot string, rev uint64, config 
 func (q *request) checkRules(next *fsm.Config) (err error) {
 	q.state.View(func(s *fsm.State) {
 		row, isTooNew := fsm.NeedsNewerRules(next, s.Rules)
-		switch {
-		case isTooNew && row.Scope == setting.OverridesFlag:
-			err = oldRules(s, "the key "+row.Key+" (unlike --"+row.Flag()+")")
-		case isTooNew:
-			err = oldRules(s, "the key "+row.Key)
+		if isTooNew {
+			err = errs.WithHint(
+				fmt.Errorf("%w: the key %s can't be used yet: the cluster still uses an older data format "+
+					"(rules version %d)", errs.ErrRefused, row.Key, s.Rules),
+				"upgrade all nodes; if you used --hold-rules, run `botnode upgrade finalize`")
 		}
 	})
 	return err

@@ -2,10 +2,7 @@ package admin
 
 import (
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"strings"
-	"sync/atomic"
 	"testing"
 
 	"github.com/botnode/botnode/admin/api"
@@ -76,24 +73,6 @@ func TestDeadLettersComeInPages(t *testing.T) {
 	got = ask(t, "GET", base+"/v1/dead-letters?handler=even&limit=2", "")
 	if strings.Count(got.body, `"even"`) != 2 || got.header.Get("Botnode-Cursor") == "" {
 		t.Errorf("two of a handler: %s", got.body)
-	}
-}
-
-// TestDeadLettersOfAnOlderNode: a node that knows no pages answers each request with all of them.
-func TestDeadLettersOfAnOlderNode(t *testing.T) {
-	t.Parallel()
-	var requests atomic.Int32
-	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		if requests.Add(1) > 5 {
-			http.Error(w, "the client goes round in circles", http.StatusBadRequest)
-			return
-		}
-		_, _ = fmt.Fprint(w, `[{"pos":3},{"pos":7}]`)
-	}))
-	defer old.Close()
-	all, err := (&api.Client{BaseURL: old.URL}).DeadLetters(t.Context())
-	if err != nil || len(all) != 2 || all[0].Pos != 3 || all[1].Pos != 7 {
-		t.Errorf("%+v, %v", all, err)
 	}
 }
 

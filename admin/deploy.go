@@ -86,11 +86,6 @@ func (r releaseRoutes) deploy(q *request) error {
 		return err
 	}
 	migrate := strings.TrimSpace(q.URL.Query().Get("migrate"))
-	if migrate != "" {
-		if err := q.needsRules(fsm.KindBeginMigration, "migrations"); err != nil {
-			return err
-		}
-	}
 	reinstalls, err := q.reinstalls()
 	if err != nil {
 		return err
@@ -202,25 +197,13 @@ func (q *request) workerCommand() ([]string, error) {
 	if err := checkReleaseText("command", line, maxShellCommand); err != nil {
 		return nil, err
 	}
-	return words, q.needsReleaseRules("a release's own command")
+	return words, nil
 }
 
 // reinstalls reports whether a deploy asks for a new install of the dependencies.
 func (q *request) reinstalls() (bool, error) {
 	asks, err := q.boolean("reinstall")
-	if err != nil || asks == nil || !*asks {
-		return false, err
-	}
-	return true, q.needsReleaseRules("reinstall")
-}
-
-func (q *request) needsReleaseRules(what string) (err error) {
-	q.state.View(func(s *fsm.State) {
-		if s.Rules < fsm.RulesReleaseCommand {
-			err = oldRules(s, what)
-		}
-	})
-	return err
+	return err == nil && asks != nil && *asks, err
 }
 
 // inherit fills in what the request leaves out. The install and the build command are those of the newest release, so

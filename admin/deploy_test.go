@@ -94,18 +94,6 @@ func TestWhoSeesAnInstallsOutput(t *testing.T) {
 	}
 }
 
-// TestOlderRulesLackTheRightDeploy has the very result that an older node computes.
-func TestOlderRulesLackTheRightDeploy(t *testing.T) {
-	t.Parallel()
-	f := emptyFake(t)
-	f.apply(&fsm.Init{ClusterID: "c1"}, &fsm.Rules{N: 7})
-	f.grant("a", fsm.AdminAll)
-	res := f.do(&fsm.PutAdminToken{Rev: 1, Token: fsm.AdminToken{Name: "d", Right: fsm.AdminDeploy}})
-	if res.Code != fsm.Refused || res.Msg != `invalid admin token right: must be "read", "operator" or "admin"` {
-		t.Errorf("%+v", res)
-	}
-}
-
 func TestPutNeedsAcceptDeploys(t *testing.T) {
 	t.Parallel()
 	f := withTokens(t)

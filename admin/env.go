@@ -69,9 +69,6 @@ func (r envRoutes) change(q *request) error {
 	if err := q.body(&body); err != nil {
 		return err
 	}
-	if err := q.needsRules(fsm.KindChangeEnv, "environment variables"); err != nil {
-		return err
-	}
 	cmd, err := q.envCommand(&body)
 	if err != nil {
 		return err

@@ -22,9 +22,6 @@ func (r envRoutes) mark(q *request) (err error) {
 	if err := checkMarks(&body); err != nil {
 		return err
 	}
-	if err := q.needsRules(fsm.KindSetPlainNames, "plain names"); err != nil {
-		return err
-	}
 	cmd := new(fsm.SetPlainNames)
 	cmd.Bot, err = q.viewCommitted(func(b *fsm.Bot) error {
 		for _, name := range body.Hide {

@@ -90,13 +90,6 @@ func (q *request) execNode(ctx context.Context, o *api.ExecOptions) (id string, 
 	if err != nil {
 		return "", err
 	}
-	err = q.needsRules(fsm.KindStartExec, "commands with `botnode exec`")
-	if err == nil && o.Release != nil { // an older node would run the command in the current release
-		err = q.needsRules(fsm.KindExecInRelease, "`botnode exec --release`")
-	}
-	if err != nil {
-		return "", err
-	}
 	var refusal error
 	err = q.viewBot(ref.Bot, func(b *fsm.Bot) {
 		node, res := chooseExecNode(b, o)

@@ -25,12 +25,6 @@ const workerNodeWait = 3 * time.Second
 var errNoWorkerNode = errs.WithHint(fmt.Errorf("%w: no node has the bot's command", errs.ErrRefused),
 	"only a node can replicate the bot's files: start it with `botnode start ... -- COMMAND`")
 
-// hasClusterPaths reports whether the rules in force make the replicated paths the cluster's, and not each node's.
-func (q *request) hasClusterPaths() (has bool) {
-	q.state.View(func(s *fsm.State) { has = s.Allows(fsm.KindChangePaths) })
-	return has
-}
-
 // awaitWorkerNode waits a moment if no node has the bot's command. A node that has just started serves requests before
 // it has told the cluster of its command.
 func (q *request) awaitWorkerNode() {
@@ -53,9 +47,6 @@ func (r fileRoutes) changePaths(change func(*fsm.Bot, *fsm.ChangePaths, []string
 		if err != nil {
 			return err
 		}
-		if err := q.needsClusterPaths(); err != nil {
-			return err
-		}
 		q.awaitWorkerNode()
 		var cmd fsm.ChangePaths
 		cmd.Bot, err = q.viewCommitted(func(b *fsm.Bot) error {
@@ -63,9 +54,6 @@ func (r fileRoutes) changePaths(change func(*fsm.Bot, *fsm.ChangePaths, []string
 			cmd.OldLeftOut = b.Files.LeftOut.Wanted
 			return change(b, &cmd, paths)
 		})
-		if err == nil {
-			err = q.needsLeftOut(&cmd)
-		}
 		if err != nil {
 			return err
 		}
@@ -94,27 +82,6 @@ func (q *request) bodyPaths() ([]string, error) {
 		}
 	}
 	return body.Paths, nil
-}
-
-func (q *request) needsClusterPaths() error {
-	if err := q.needsRules(fsm.KindChangePaths, "adding and removing replicated paths"); err != nil {
-		return errs.WithHint(err, "upgrade all nodes; if you used --hold-rules, run `botnode upgrade finalize`. "+
-			"Until then, the paths are those of --files, which every node needs")
-	}
-	return nil
-}
-
-// needsLeftOut refuses a change that nodes of an older version couldn't read.
-func (q *request) needsLeftOut(cmd *fsm.ChangePaths) (err error) {
-	q.state.View(func(s *fsm.State) {
-		if len(cmd.NewLeftOut) > 0 && s.Rules < fsm.RulesLeftOut {
-			err = errs.WithHint(
-				fmt.Errorf("%w: leaving out a part of a replicated folder needs rules version %d",
-					errs.ErrRefused, fsm.RulesLeftOut),
-				"upgrade all nodes; if you used --hold-rules, run `botnode upgrade finalize`")
-		}
-	})
-	return err
 }
 
 // addPaths takes a left-out path back only if it is named itself, so that adding a folder again changes nothing.

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"go.uber.org/zap"
 
@@ -16,10 +15,6 @@ import (
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
 	"github.com/botnode/botnode/internal/workerfiles/filetar"
 )
-
-// hintFilesFlag is for rules under which the paths aren't the cluster's yet.
-const hintFilesFlag = "start every node with `--files PATH`, for that file or for a folder above it; " +
-	"or finish the upgrade, with `botnode upgrade finalize` if the rules are held"
 
 // fileRoutes read and change a worker's replicated files, and log who did so.
 type fileRoutes struct {
@@ -53,8 +48,7 @@ func listFiles(q *request) error {
 // needs the deploy right, whose holder could run code that reads the files anyway.
 func listFileSums(q *request) error {
 	q.awaitWorkerNode()
-	pathsAreShared := q.hasClusterPaths()
-	return q.listSums(func(b *fsm.Bot) error { return acceptPuts(b, pathsAreShared) })
+	return q.listSums(acceptPuts)
 }
 
 // listSums answers with the files and their checksums, unless admit returns an error.
@@ -117,10 +111,7 @@ func (r fileRoutes) put(q *request) error {
 		return err
 	}
 	q.awaitWorkerNode()
-	pathsAreShared := q.hasClusterPaths()
-	return r.storePut(q, nil,
-		func(b *fsm.Bot) error { return acceptPuts(b, pathsAreShared) },
-		func(b *fsm.Bot, set fileset.Set) error { return checkPut(b, set, pathsAreShared) })
+	return r.storePut(q, nil, acceptPuts, checkPut)
 }
 
 // storePut commits the request's archive as a put that replaces some paths as a whole. admit may refuse the put before
@@ -143,24 +134,12 @@ func (r fileRoutes) storePut(
 	return q.json(wire.Uploaded{Number: number})
 }
 
-// nodesWithFiles returns the nodes that may write replicated files to their disks. pathsAreShared is the result of
-// hasClusterPaths.
-func nodesWithFiles(b *fsm.Bot, pathsAreShared bool) []fsm.WorkerNode {
-	if pathsAreShared {
-		return b.WorkerNodes()
-	}
-	return slices.DeleteFunc(b.WorkerNodes(), func(n fsm.WorkerNode) bool { return len(n.Paths) == 0 })
-}
-
 // acceptPuts returns an error unless every node that may write the files to its disk has --accept-deploys. A put needs
 // the same consent as a deploy, because a file may be code.
-func acceptPuts(b *fsm.Bot, pathsAreShared bool) error {
-	nodes := nodesWithFiles(b, pathsAreShared)
-	switch {
-	case len(nodes) == 0 && pathsAreShared:
+func acceptPuts(b *fsm.Bot) error {
+	nodes := b.WorkerNodes()
+	if len(nodes) == 0 {
 		return errNoWorkerNode
-	case len(nodes) == 0:
-		return errs.WithHint(fmt.Errorf("%w: no node replicates files", errs.ErrRefused), hintFilesFlag)
 	}
 	for _, n := range nodes {
 		if !n.AcceptsDeploys {
@@ -173,24 +152,13 @@ func acceptPuts(b *fsm.Bot, pathsAreShared bool) error {
 
 // checkPut refuses a put with a file that any of the nodes wouldn't write to its disk: a link, or a file at a path that
 // the node can't replicate.
-func checkPut(b *fsm.Bot, set fileset.Set, pathsAreShared bool) error {
+func checkPut(b *fsm.Bot, set fileset.Set) error {
 	for f := range set.All() {
 		if f.Kind == fileset.Link {
 			return fmt.Errorf("%w: %q is a link; put the file itself", errs.ErrBadRequest, f.Path)
 		}
 	}
-	paths := fileset.Roots(set.Paths())
-	if pathsAreShared {
-		return checkNewPaths(b, paths)
-	}
-	for _, n := range nodesWithFiles(b, false) {
-		if outside := fileset.Uncovered(n.Paths, paths); len(outside) > 0 {
-			return errs.WithHint(fmt.Errorf("%w: %q is outside the --files of node %s (%s)",
-				errs.ErrRefused, outside[0], n.Node.ID, strings.Join(n.Paths, ", ")),
-				"to send it under one of those names, run `botnode files put PATH --from LOCAL`; or "+hintFilesFlag)
-		}
-	}
-	return nil
+	return checkNewPaths(b, fileset.Roots(set.Paths()))
 }
 
 // reset serves accept-loss and forget.
@@ -213,10 +181,8 @@ func (r fileRoutes) reset(forget bool) func(*request) error {
 		switch {
 		case err == nil:
 			r.log.Info("worker's files reset by an operator", zap.Bool("forget", forget), zap.String("by", q.sender()))
-		case forget && errors.Is(err, errs.ErrRefused) && q.hasClusterPaths():
-			return errs.WithHint(err, "`botnode files remove PATH` ends the replication of a path while the bot runs")
 		case forget && errors.Is(err, errs.ErrRefused):
-			return errs.WithHint(err, "first restart all nodes without --files")
+			return errs.WithHint(err, "`botnode files remove PATH` ends the replication of a path while the bot runs")
 		}
 		return q.done(err)
 	}

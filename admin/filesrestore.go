@@ -11,23 +11,13 @@ import (
 // A restore of files is a put with the right and the consent that the restore of a whole backup needs, which can bring
 // any files too. So one token is enough to read a backup and to put its files back.
 
-// planRestore lists the present files with their checksums, or refuses under rules that can't save them.
+// planRestore lists the present files with their checksums.
 func planRestore(q *request) error {
-	if err := q.needsSavedFiles(); err != nil {
-		return err
-	}
 	return q.listSums(func(*fsm.Bot) error { return nil })
-}
-
-func (q *request) needsSavedFiles() error {
-	return q.needsRules(fsm.KindAgeSavedFiles, "`botnode files restore`")
 }
 
 func (r fileRoutes) restore(q *request) error {
 	if err := q.onlyParameters("id", "replace"); err != nil {
-		return err
-	}
-	if err := q.needsSavedFiles(); err != nil {
 		return err
 	}
 	replaces := fileset.Roots(q.URL.Query()["replace"])
@@ -41,7 +31,7 @@ func (r fileRoutes) restore(q *request) error {
 		if err := acceptRestore(b, fileset.Roots(replaces, set.Paths())); err != nil {
 			return err
 		}
-		return checkPut(b, set, true)
+		return checkPut(b, set)
 	})
 }
 

@@ -68,9 +68,6 @@ func (q *request) erase(subject fsm.Subject) (uint64, error) {
 	if err := q.state.Sync(ctx); err != nil {
 		return 0, err
 	}
-	if err := q.needsRules(fsm.KindOffer, "erasures"); err != nil {
-		return 0, err
-	}
 	if subject.User != 0 && q.isGuild(subject.User) {
 		return 0, errs.WithHint(fmt.Errorf("%w: %s is a guild, not a user", errs.ErrBadRequest, subject.User),
 			"check the id; `botnode forget --guild ID` erases a guild")
@@ -79,11 +76,7 @@ func (q *request) erase(subject fsm.Subject) (uint64, error) {
 		q.commitEvents(ctx)
 	}
 	res, err := q.state.Change(ctx, func(s *fsm.State) (fsm.Command, error) {
-		cmd := &fsm.Erase{N: s.LastErasure() + 1, Subject: subject}
-		if s.Rules >= fsm.RulesBackupFacts {
-			cmd.At = time.Now().UnixMilli()
-		}
-		return cmd, nil
+		return &fsm.Erase{N: s.LastErasure() + 1, Subject: subject, At: time.Now().UnixMilli()}, nil
 	})
 	return res.Version, err
 }

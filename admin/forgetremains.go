@@ -59,12 +59,6 @@ func (q *request) remains(subject fsm.Subject, pending map[string]int, down []st
 	for _, bot := range q.botNames() {
 		out = append(out, q.remainsIn(bot, subject, pending[bot])...)
 	}
-	q.state.View(func(s *fsm.State) {
-		if subject.User != 0 && s.Rules < fsm.RulesEraseNames {
-			out = append(out, api.Remainder{Kind: "upgrade", Message: "direct messages to the user, and the user's " +
-				"name in caches and in others' events: finish the upgrade, then run `botnode forget` again"})
-		}
-	})
 	if len(down) > 0 {
 		out = append(out, api.Remainder{Kind: "nodes", Count: len(down), Message: "data on the nodes that are down " +
 			"(" + strings.Join(down, ", ") + "): each node erases it when it is back"})

@@ -44,9 +44,6 @@ func (r workerRoutes) stop(q *request) error {
 	if err != nil {
 		return err
 	}
-	if err := q.needsRules(fsm.KindStopWorker, "`stop` and `resume`"); err != nil {
-		return err
-	}
 	res, err := q.state.Command(ctx, &fsm.StopWorker{Bot: ref.Bot, Rev: c.Stop.Rev, StopOptions: fsm.StopOptions{
 		By: q.sender(), At: time.Now().UnixMilli(), Notice: notice, DropsEvents: body.DropEvents,
 	}})

@@ -146,13 +146,9 @@ func (q *request) viewRecent(f func(*fsm.Bot) error) (bot string, err error) {
 	return q.viewFiles(f)
 }
 
-// viewFiles calls f with the request's bot. It fails if the rules version in force is too old for replicated files and
-// releases.
+// viewFiles calls f with the request's bot.
 func (q *request) viewFiles(f func(*fsm.Bot) error) (bot string, err error) {
 	if bot, err = q.bot(); err != nil {
-		return "", err
-	}
-	if err := q.needsRules(fsm.KindWriteFiles, "deploys and replicated files"); err != nil {
 		return "", err
 	}
 	gone := q.viewBot(bot, func(b *fsm.Bot) { err = f(b) })

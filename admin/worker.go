@@ -23,28 +23,7 @@ func (q *request) noWorker(bot string) error {
 	if !q.state.CaughtUp() {
 		return errBehind()
 	}
-	if err := q.needsRules(fsm.KindOffer, "workers"); err != nil {
-		return err
-	}
 	return errs.WithHint(fmt.Errorf("%w: bot %s has no worker", errs.ErrNotFound, bot), hintNoWorker)
-}
-
-// needsRules returns an error if the rules version in force doesn't allow commands of this kind. what names the feature
-// in the error, in the plural, such as "workers".
-func (q *request) needsRules(kind fsm.Kind, what string) (err error) {
-	q.state.View(func(s *fsm.State) {
-		if !s.Allows(kind) {
-			err = oldRules(s, what)
-		}
-	})
-	return err
-}
-
-func oldRules(s *fsm.State, what string) error {
-	return errs.WithHint(
-		fmt.Errorf("%w: %s can't be used yet: the cluster still uses an older data format (rules version %d)",
-			errs.ErrRefused, what, s.Rules),
-		"upgrade all nodes; if you used --hold-rules, run `botnode upgrade finalize`")
 }
 
 func (r reportRoutes) worker(q *request) error {
@@ -85,25 +64,15 @@ func (q *request) currentWorker(ctx context.Context) (ref fsm.ConsumerRef, c fsm
 type workerRoutes struct{ log *zap.Logger }
 
 // quietWait returns how long a restart or a deploy may wait for a quiet moment. ms is nil if the request doesn't say.
-func (q *request) quietWait(ms *int64) (limit fsm.WaitLimit, err error) {
-	limit = fsm.DefaultWait
-	if ms != nil {
-		if *ms < 0 || *ms > api.MaxQuietWait.Milliseconds() {
-			return 0, fmt.Errorf("%w: wait_ms must be between 0 and %d (24 hours)",
-				errs.ErrBadRequest, api.MaxQuietWait.Milliseconds())
-		}
-		limit = fsm.WaitLimit(*ms)
+func (q *request) quietWait(ms *int64) (fsm.WaitLimit, error) {
+	if ms == nil {
+		return fsm.DefaultWait, nil
 	}
-	q.state.View(func(s *fsm.State) {
-		if s.Rules >= fsm.RulesQuietWait {
-			return
-		}
-		if limit > 0 {
-			err = oldRules(s, "waits for a quiet moment")
-		}
-		limit = fsm.NoWait
-	})
-	return limit, err
+	if *ms < 0 || *ms > api.MaxQuietWait.Milliseconds() {
+		return 0, fmt.Errorf("%w: wait_ms must be between 0 and %d (24 hours)",
+			errs.ErrBadRequest, api.MaxQuietWait.Milliseconds())
+	}
+	return fsm.WaitLimit(*ms), nil
 }
 
 func (r workerRoutes) restart(q *request) error {
@@ -170,9 +139,6 @@ func (r workerRoutes) endLingering(q *request) error {
 	ctx, cancel := q.command()
 	defer cancel()
 	ref, _, err := q.currentWorker(ctx)
-	if err == nil {
-		err = q.needsRules(fsm.KindEndLingering, "lingering processes")
-	}
 	var commands []*fsm.EndLingering
 	if err == nil {
 		err = q.viewBot(ref.Bot, func(b *fsm.Bot) { commands = endsOfLingering(b) })

@@ -110,16 +110,6 @@ func TestStatusSaysHowOldTheBackupsAre(t *testing.T) {
 	})
 }
 
-func TestBackupsWhileRules9AreHeld(t *testing.T) {
-	onCluster(t, func(t *testing.T, c cluster) {
-		c.found("--hold-rules", "9", "--backup-dir", c.backupDir("joe"))
-		first := c.awaitBackup("joe", "node joe")
-		c.run("joe", "status", 0, " s old; off the machines: not recorded")
-		c.run("joe", "forget --user 1586140739522265089 --yes", 0)
-		c.run("joe", "backup restore --yes "+first.Name, 0, "at a time that the cluster hasn't recorded", "to undo")
-	})
-}
-
 var undoCommand = regexp.MustCompile("to undo this restore, run `botnode (.*)`")
 
 func TestARestoreCanBeUndone(t *testing.T) {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/cli/setup"
-	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/base/plural"
 	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/storage/backupfile"
@@ -130,11 +129,6 @@ func (r *restoration) check(ctx context.Context) (err error) {
 		return errs.WithHint(errs.ErrNotInCluster, "create a cluster first with `botnode start --bootstrap`")
 	}
 	r.options.ClusterID = r.status.ClusterID
-	if hold := r.options.Hold; hold != nil && *hold && r.status.Rules < fsm.RulesHoldBots { // an older node ignores it
-		err := fmt.Errorf("%w: --hold needs a newer data format: rules version %d, but the cluster uses %d",
-			errs.ErrRefused, fsm.RulesHoldBots, r.status.Rules)
-		return errs.WithHint(err, "upgrade all nodes; if you used --hold-rules, run `botnode upgrade finalize`")
-	}
 	return nil
 }
 
@@ -143,7 +137,7 @@ func (r *restoration) ask(ctx context.Context) error {
 	if r.isConfirmed {
 		return nil
 	}
-	found, _ := r.client.FindOrigin(ctx, backup.OriginOf(r.from.Header)) // an older node has no such route
+	found, _ := r.client.FindOrigin(ctx, backup.OriginOf(r.from.Header)) // it serves only a warning
 	backupCommands{r.caller}.warnOfOrigin(r.from.Cluster, found.Addr,
 		"stop that cluster first, or restore with --hold to keep the bots stopped")
 	kept := "The present state is saved first."

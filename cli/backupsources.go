@@ -94,11 +94,7 @@ func (s *backupSources) list(ctx context.Context) backupListing {
 func (s *backupSources) onCluster(ctx context.Context) (api.BackupList, error) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	list, err := s.client.Backups(ctx)
-	if errors.Is(err, errs.ErrNotFound) {
-		err = fmt.Errorf("%w: the node runs an earlier version of botnode, which lists no backups", errs.ErrRefused)
-	}
-	return list, err
+	return s.client.Backups(ctx)
 }
 
 // addProjects adds the backups on this computer, and those in the project's bucket that no node has listed. They may be

@@ -23,8 +23,6 @@ func backupsText(b *api.BackupStatus) string {
 	}
 	off := ageText(time.UnixMilli(b.OffMachinesMS)) + " old"
 	switch {
-	case b.Unrecorded:
-		off = "not recorded until the upgrade is finished"
 	case b.OffMachinesMS == 0:
 		off = "none"
 	case b.OffMachinesPlace == "s3":
@@ -41,7 +39,7 @@ func (d *doctor) backups(b *api.BackupStatus) {
 	switch {
 	case b.NewestMS == 0:
 		check.Hint = "start every node with --backup-dir DIR"
-	case b.OffMachinesMS == 0 && !b.Unrecorded:
+	case b.OffMachinesMS == 0:
 		check.Hint = d.a.withProgramName("to survive the loss of all machines, use --backup-s3, " +
 			"or run `botnode backup save FILE` on another computer")
 	default:

@@ -3,10 +3,8 @@ package cli
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,9 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/base/plural"
-	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // deadLetterCommands manage dead letters: events that a handler has failed to process, and won't try again.
@@ -148,9 +144,7 @@ func (a deadLetterCommands) retryOrDrop(verb, short, done string, retry bool) *c
 // handler keeps each dead letter that another handler has a part in.
 func (a deadLetterCommands) all(ctx context.Context, client *api.Client, handler, done string, retry bool) error {
 	n, err := client.AllDeadLetters(ctx, handler, retry)
-	if errors.Is(err, errs.ErrNotFound) {
-		n, err = oneByOne(ctx, client, handler, retry)
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
 	a.printf("%s: %s\n", done, plural.Of(n.Done, "event"))
@@ -165,42 +159,5 @@ func (a deadLetterCommands) all(ctx context.Context, client *api.Client, handler
 			"kept: %s that failed in a worker; a worker's dead letters can be dropped but not retried\n",
 			plural.Of(n.OfWorker, "event"))
 	}
-	return err
-}
-
-// oneByOne retries or drops dead letters with one request each, for an older node that lacks the route of
-// AllDeadLetters. It stops at the first error, and undoes nothing.
-func oneByOne(ctx context.Context, client *api.Client, handler string, retry bool) (api.DeadLetterCounts, error) {
-	var counts api.DeadLetterCounts
-	act := func(ctx context.Context, d api.DeadLetter) (bool, error) {
-		err := client.DeadLetter(ctx, d.Pos, retry)
-		if errors.Is(err, errs.ErrNotFound) {
-			return false, nil // already retried or dropped by another client
-		}
-		return err == nil, err
-	}
-	err := eachDeadLetters(ctx, client, handler, func(letters []api.DeadLetter, _ bool) error {
-		listed := len(letters)
-		if handler != "" && !retry {
-			letters = slices.DeleteFunc(letters, func(d api.DeadLetter) bool { return len(d.Handlers) > 1 })
-		}
-		counts.Shared += listed - len(letters)
-		listed = len(letters)
-		if retry {
-			letters = slices.DeleteFunc(letters, ofWorker)
-			counts.OfWorker += listed - len(letters)
-		}
-		n, err := sendAll(ctx, bulkConcurrency, letters, act)
-		counts.Done += n
-		return err
-	})
-	return counts, err
-}
-
-// ofWorker reports whether a dead letter comes from a worker or a client of the proxy, not from a Go handler. Such a
-// dead letter can't be retried.
-func ofWorker(d api.DeadLetter) bool {
-	return slices.ContainsFunc(d.Handlers, func(name string) bool {
-		return strings.HasPrefix(name, fsm.ConsumerHandler)
-	})
+	return nil
 }

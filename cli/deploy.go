@@ -143,7 +143,7 @@ func (a deployCommands) deploy() *cobra.Command {
 			return nil, err
 		}
 		o.SkipMigration = fs.Changed("migrate") && o.Migrate == ""
-		// The node checks that too, but only after the secrets are sent, and an older node doesn't.
+		// The node checks that too, but only after the secrets are sent.
 		if err := deployphase.CheckWithoutMigration(newestRelease(&r.list)); err != nil && !fs.Changed("migrate") {
 			return nil, err
 		}
@@ -179,9 +179,7 @@ func (r *rollout) deploy(ctx context.Context, from pack.Options, plan *deployPla
 		if err := plan.checkProject(from.Dir, &base); err != nil {
 			return err // without the notes below, which would compare the folder with another bot's files
 		}
-		err = plan.fitTo(&base)
-	}
-	if err == nil {
+		plan.fitTo(&base)
 		err = r.checkMoves(ctx, &base, plan.options)
 	}
 	if err == nil {

@@ -236,14 +236,6 @@ func TestFilesAreNotReplacedInSilence(t *testing.T) {
 	})
 }
 
-func TestDeployNeedsTheRules(t *testing.T) {
-	onWorkerBed(t, 7, func(b *workerBed) {
-		for _, line := range []string{"deploy", "rollback", "files list", "admin-token create ci --right deploy"} {
-			b.run(line, 1, "rules version 7", "upgrade finalize")
-		}
-	})
-}
-
 func TestAnAuthorsDeployCommandStays(t *testing.T) {
 	own := &cobra.Command{Use: "deploy"}
 	root := newApp(Options{Extra: []*cobra.Command{own}}).root

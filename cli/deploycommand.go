@@ -1,21 +1,16 @@
 package cli
 
 import (
-	"fmt"
 	"path/filepath"
 	"slices"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/base/shellword"
 	"github.com/botnode/botnode/internal/hosts/project"
-	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/workerfiles/pack"
 )
 
 // This file takes the bot's command from the project file into a release, and shows the commands of releases.
-
-const hintNewerRules = "upgrade all nodes, as with `botnode setup --upgrade`, and run `botnode upgrade finalize`"
 
 // projectFile returns the project file that goes with a deploy of dir, or nil if there is no such file. A file above
 // dir may be a stranger's, so it counts only if the cluster was found by it.
@@ -50,9 +45,8 @@ func (a *caller) commandForHosts(system string, command []string) ([]string, err
 	return command, nil
 }
 
-// fitTo tells the user of a new command. If the cluster's rules are too old for that or for --reinstall, it refuses the
-// deploy, and else leaves out the command, which an older node wouldn't accept.
-func (p *deployPlan) fitTo(base *api.ReleaseSums) error {
+// fitTo tells the user of a new command.
+func (p *deployPlan) fitTo(base *api.ReleaseSums) {
 	o := p.options
 	p.runningCommand = base.Command
 	if p.mayBeAnotherCluster(base) {
@@ -61,27 +55,7 @@ func (p *deployPlan) fitTo(base *api.ReleaseSums) error {
 			"environment, may belong to another cluster than the project's. If it is the project's, deploy once "+
 			"with neither of them\n", project.FileName)
 	}
-	if base.Rules >= fsm.RulesReleaseCommand {
-		p.tellOfCommand(base.Command)
-		return nil
-	}
-	const tooOld = "%w: nothing was changed, because %s needs a newer data format (rules version %d)"
-	if o.Reinstall {
-		err := fmt.Errorf(tooOld, errs.ErrRefused, "--reinstall", fsm.RulesReleaseCommand)
-		return errs.WithHint(err, hintNewerRules)
-	}
-	command := wordsOf(o.Command)
-	o.Command = nil
-	switch {
-	case len(command) == 0, slices.Equal(command, base.Command):
-		return nil
-	case len(base.Command) == 0: // an older node doesn't tell its command
-		p.warnf("the nodes keep the command that they were started with, until they are upgraded; "+
-			"if you have changed the one in %s, `botnode setup` restarts them with it\n", project.FileName)
-		return nil
-	}
-	err := fmt.Errorf(tooOld, errs.ErrRefused, "the new command in "+project.FileName, fsm.RulesReleaseCommand)
-	return errs.WithHint(err, hintNewerRules+"; or have `botnode setup` restart the nodes with that command")
+	p.tellOfCommand(base.Command)
 }
 
 // mayBeAnotherCluster reports whether the project's command would replace one that the nodes were given on purpose, as

@@ -3,7 +3,6 @@ package cli
 import (
 	"bytes"
 	"encoding/json"
-	"errors"
 	"io"
 	"net/http"
 	"os"
@@ -12,10 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/hosts/project"
-	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 func (b *deployBed) nameCommand(yaml string) {
@@ -100,31 +97,6 @@ func onHeldDeployBed(t *testing.T, test func(*deployBed)) {
 	})
 }
 
-func TestHeldRulesRefuseANewCommand(t *testing.T) {
-	onHeldDeployBed(t, func(b *deployBed) {
-		deploy := "deploy " + b.dir
-		plan := deployPlan{isProjectsCluster: true, list: new(api.ReleaseList)}
-		plan.options = &api.DeployOptions{Command: &[]string{"node", "main.js"}}
-		err := plan.fitTo(&api.ReleaseSums{Command: []string{"node", "bot.js"}, Rules: fsm.RulesReleaseCommand - 1})
-		if !errors.Is(err, errs.ErrRefused) || !strings.Contains(err.Error(), "new command") {
-			t.Errorf("a new command: %v", err)
-		}
-		b.nameCommand("[node, bot.js]")
-		b.run(deploy+" --reinstall", 1, "--reinstall needs", "upgrade finalize")
-		b.during(b.serves(1, 0), deploy, 0, "release 1 serves")
-		b.wantCommand("")
-
-		part := fsm.WriteFiles{Bot: DefaultBot, To: fsm.ToRelease, Rev: 1, ID: 9}
-		part.Release.Command = []string{"node"}
-		for cmd := range part.Commands(b.current().Set, b.current().Set) {
-			_, err := b.lab.Node("joe").Command(b.ctx, cmd)
-			if err == nil || !strings.Contains(err.Error(), "rules version 10") {
-				t.Errorf("the state has taken a command under the old rules: %v", err)
-			}
-		}
-	})
-}
-
 // olderHost answers without the fields that a node of rules 9 lacks.
 type olderHost struct{ Host }
 
@@ -145,17 +117,6 @@ func (h olderHost) RoundTrip(r *http.Request) (*http.Response, error) {
 	older := *res
 	older.Body = io.NopCloser(bytes.NewReader(body))
 	return &older, err
-}
-
-func TestDeployToAnOlderNode(t *testing.T) {
-	onHeldDeployBed(t, func(b *deployBed) {
-		b.Host = olderHost{b.Host}
-		deploy := "deploy " + b.dir
-		b.nameCommand("[node, main.js]")
-		b.during(b.serves(1, 0), deploy, 0, "nodes keep the command", "1 serves on joe after")
-		b.during(b.failsToStart(2, "exit 1"), deploy, 5, "get ready: joe: exit 1\nrelease 1 serves")
-		b.run(deploy+" --reinstall", 1, "setup --upgrade")
-	})
 }
 
 func TestAFirstDeployOfACheckoutSaysThatGitPullEnds(t *testing.T) {

@@ -33,7 +33,7 @@ func (r *rollout) explainEnvFile(ctx context.Context, plan *deployPlan) (explain
 		}
 	}
 	env, err := r.client.Env(ctx)
-	if err != nil { // an older node has no such route
+	if err != nil { // the deploy reports a node that fails
 		return nil
 	}
 	entries, _ := envfile.Decode(local.Contents(envFile).Reader()) // reading from memory can't fail

@@ -17,8 +17,7 @@ import (
 // then, since the usual libraries don't replace what the environment has. botnode never changes one source to match the
 // other: it can't know whether the bot reads the file, nor which of the two values is meant.
 
-// overridden returns those of the names for which a variable keeps the value of the replicated .env from the bot. An
-// older node compares no values, so all names that are variables count there.
+// overridden returns those of the names for which a variable keeps the value of the replicated .env from the bot.
 func overridden(env *api.Env, names []string) (found []string) {
 	for _, v := range env.Variables {
 		if slices.Contains(names, v.Name) && !v.SameInFile {

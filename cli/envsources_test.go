@@ -102,7 +102,3 @@ func TestValuesAreHiddenUnlessTheyArePlain(t *testing.T) {
 		b.hides(line+" yellow", hidden+" [hidden]") // a process may still have the old values
 	})
 }
-
-func TestPlainNamesNeedTheNewRules(t *testing.T) {
-	onWorkerBed(t, 9, func(b *workerBed) { b.run("env plain A", 1, "botnode upgrade finalize") })
-}

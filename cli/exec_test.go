@@ -6,8 +6,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-
-	"github.com/botnode/botnode/fsm"
 )
 
 // noSignals is a host whose commands get no signal.
@@ -29,14 +27,4 @@ func TestExecInAReleaseSaysWhatAnOlderNodeNeeds(t *testing.T) {
 	if code != 1 || !strings.Contains(errOut, "too old for --release") {
 		t.Errorf("exit code %d: %s", code, errOut)
 	}
-}
-
-func TestExecInAReleaseNeedsTheRules(t *testing.T) {
-	onWorkerBed(t, 9, func(w *workerBed) {
-		b := withDeployToken(w)
-		b.acceptDeploys(fsm.WorkerSetup{})
-		b.offer(1)
-		b.host = noSignals{b.host}
-		b.run("exec --release 0 --http "+b.addr+" true", 1, "--release` can't be used yet", "upgrade finalize")
-	})
 }

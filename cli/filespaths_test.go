@@ -88,20 +88,3 @@ func TestFilesAddKeepsWhatRunsTheBot(t *testing.T) {
 		})
 	}
 }
-
-func TestPathsAreTheFlagsUnderOlderRules(t *testing.T) {
-	onWorkerBed(t, fsm.RulesClusterPaths-1, func(b *workerBed) {
-		for _, line := range []string{"files add data", "files remove data --yes"} {
-			b.run(line, 1, "rules version 8", "upgrade finalize", "those of --files")
-		}
-		b.commit(&fsm.SetUpWorker{Bot: DefaultBot, WorkerSetup: fsm.WorkerSetup{
-			Node: b.lab.Node("joe").Self(), Supervisor: 1, AcceptsDeploys: true, Paths: []string{"data"},
-		}})
-		host := &deployHost{Host: b.host, tokenFile: b.TempDir() + "/token", uploads: map[string]bool{}}
-		b.host = host
-		b.run("admin-token create ops --right admin --out "+host.tokenFile, 0)
-		b.run("admin-token create ci --right deploy --out "+host.tokenFile+"2", 0)
-		host.tokenFile += "2"
-		b.run("files put bot.db --from "+host.tokenFile, 1, `outside the --files of node joe \(data\)`, "--from")
-	})
-}

@@ -73,7 +73,7 @@ func (a *caller) runForGoBot(cmd *cobra.Command, client *api.Client, args []stri
 	return true, call.run(run)
 }
 
-// targetsGoBot asks the node unless a project file tells. An older node doesn't know the question.
+// targetsGoBot asks the node unless a project file tells.
 func (a *caller) targetsGoBot(ctx context.Context, client *api.Client) bool {
 	if a.target.botFolder != "" || a.isForSetup {
 		return a.target.inGo

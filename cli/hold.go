@@ -8,7 +8,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/node"
 )
 
@@ -38,14 +37,9 @@ func (a backupCommands) unhold() *cobra.Command {
 
 // checkHoldBots refuses settings with which --hold-bots would hold nothing.
 func checkHoldBots(o *node.Options) error {
-	switch {
-	case !o.Bootstrap:
+	if !o.Bootstrap {
 		return usagef("--hold-bots needs --bootstrap: set it only on the node that creates the cluster; " +
 			"it then applies to all nodes")
-	case o.HoldRules != 0 && o.HoldRules < fsm.RulesHoldBots:
-		return usagef("--hold-bots needs rules version %d (a newer data format), "+
-			"but --hold-rules keeps the cluster at %d: start this node without --hold-rules",
-			fsm.RulesHoldBots, o.HoldRules)
 	}
 	return nil
 }

@@ -133,18 +133,7 @@ func (p *printer) writeKeys(
 			}
 			return err == nil, err
 		})
-	if !errors.Is(err, errs.ErrNotFound) && !errors.Is(err, errs.ErrRefused) {
-		return int(written.Load()), err
-	}
-	written.Store(0)
-	p.warnf("importing slowly, one key per request, because a node runs an older version or --hold-rules is set\n")
-	return sendAll(ctx, bulkConcurrency, keys, func(ctx context.Context, k kvjson.Item) (bool, error) {
-		if err := client.CopyKV(ctx, copyOf(k)); err != nil {
-			return false, fmt.Errorf("key %q: %w", k.Key, err)
-		}
-		wrote(1)
-		return true, nil
-	})
+	return int(written.Load()), err
 }
 
 func copyOf(k kvjson.Item) api.KVItem {

@@ -32,7 +32,6 @@ type logsRun struct {
 
 	printed            int
 	hasExplainedHidden bool
-	isNodeOlder        bool
 	missing            []api.MissingLogs // of the last page
 	dropped            []api.DroppedLogs // those that the user was told of
 }
@@ -115,7 +114,7 @@ func (r *logsRun) run(ctx context.Context, client *api.Client) error {
 	for q := r.query; ; {
 		var page api.Logs
 		err := node.ask(ctx, func(ctx context.Context, c *api.Client) (err error) {
-			page, err = r.getPage(ctx, c, q)
+			page, err = c.Logs(ctx, q)
 			return err
 		})
 		if err != nil {

@@ -81,25 +81,6 @@ func olderLogs(w http.ResponseWriter, r *http.Request) {
 	reply(w, page)
 }
 
-func TestLogsAtAnOlderNode(t *testing.T) {
-	for line, want := range map[string]struct{ out, errOut string }{
-		"--since 30h":                         {"second third", ""},
-		"--since yesterday --until yesterday": {"second", "too old"},
-		"--grep . -C 1":                       {"first second third", "too old to show context"},
-		"--until yesterday":                   {"", "use --since with --until"},
-	} {
-		_, out, errOut := runAgainst(t, http.HandlerFunc(olderLogs), "", strings.Fields("logs "+line)...)
-		var texts []string
-		for printed := range strings.Lines(out) {
-			texts = append(texts, strings.TrimSpace(printed[strings.LastIndex(printed, " "):]))
-		}
-		isExplained := strings.Contains(errOut, want.errOut) && (errOut == "") == (want.errOut == "")
-		if strings.Join(texts, " ") != want.out || !isExplained {
-			t.Errorf("%s:\n%s%s", line, out, errOut)
-		}
-	}
-}
-
 func TestLogsSaysThatAFloodMayHideMatches(t *testing.T) {
 	page := api.Logs{Dropped: []api.DroppedLogs{{Node: "joe", Why: api.DroppedForRate, AtMS: 1}}}
 	_, _, errOut := runAgainst(t, answering(page), "", "logs", "--grep", "x")

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/fsm"
 )
 
 // migrationLog prints what the migration of a deploy prints. The deploy calls show again and again.
@@ -67,10 +66,6 @@ func (r *rollout) warnOfUnsavedFiles(base *api.ReleaseSums) {
 	if unreplicated := slices.Compact(slices.Sorted(slices.Values(base.StateFiles))); len(unreplicated) > 0 {
 		r.warnf("only replicated files are saved before a migration, so not %s; `botnode files add PATH` adds one\n",
 			visible(fewPaths(unreplicated)))
-	}
-	if base.Rules < fsm.RulesSavedFiles && len(base.Replicated) > 0 {
-		r.warnf("until the upgrade is finished, the cluster doesn't keep the files from before a migration " +
-			"that succeeds; `botnode backup save FILE` does\n")
 	}
 }
 

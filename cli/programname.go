@@ -15,7 +15,7 @@ const stockName = "botnode"
 
 // nameIn returns a pattern that matches stockName followed by one of root's commands.
 func nameIn(root *cobra.Command) *regexp.Regexp {
-	words := []string{"snapshot"} // an alias, which older nodes use in their hints
+	var words []string
 	for _, c := range root.Commands() {
 		words = append(words, regexp.QuoteMeta(c.Name()))
 	}

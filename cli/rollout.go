@@ -118,9 +118,6 @@ func (r *rollout) readList(ctx context.Context, c *api.Client) error {
 	if err != nil {
 		return err
 	}
-	if list.Phase == "" { // the node has an older botnode
-		list.Phase = deployphase.Of(&list, r.followed())
-	}
 	r.list = list
 	return nil
 }

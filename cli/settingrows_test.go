@@ -132,7 +132,7 @@ func TestEverySettingWaitsForItsRules(t *testing.T) {
 	addRowOfEachType(t)
 	byRules := make(map[uint64][]sample)
 	for _, s := range samples(t) {
-		if s.Rules > 0 {
+		if s.Rules > fsm.OldestRules {
 			byRules[s.Rules] = append(byRules[s.Rules], s)
 		}
 	}

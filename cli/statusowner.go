@@ -46,7 +46,7 @@ func (a viewCommands) botsText(ctx context.Context, client *api.Client, st *api.
 		default:
 			continue
 		}
-		if err == nil { // the rest is still worth showing, and an older node has no list of errors
+		if err == nil { // the rest is still worth showing
 			lines = append(lines, a.errorFacts(recent)...)
 		}
 		var text strings.Builder

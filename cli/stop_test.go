@@ -79,15 +79,6 @@ func TestCommandsThatWaitNoticeAStopOrAResume(t *testing.T) {
 	})
 }
 
-func TestStopNeedsTheNewRules(t *testing.T) {
-	onWorkerBed(t, 8, func(b *workerBed) {
-		b.offer(1)
-		b.ready(1)
-		b.run("stop", 1, "can't be used yet", "botnode upgrade finalize")
-		b.run("resume", 0, "the bot isn't stopped")
-	})
-}
-
 // All of it is done with a token that has the right deploy.
 func TestDeployToAStoppedBot(t *testing.T) {
 	onDeployBed(t, func(b *deployBed) {

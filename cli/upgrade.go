@@ -34,13 +34,13 @@ func (a nodeCommands) upgrade() *cobra.Command {
 	return group("upgrade", "Finalize a rolling upgrade", nil, finalize)
 }
 
-// heldRules checks the value of --hold-rules.
+// heldRules checks the value of --hold-rules. A value below fsm.OldestRules is accepted, since hosts keep the setting of
+// an earlier upgrade.
 func heldRules(n int) (uint64, error) {
-	inRange := n >= fsm.OldestHeldRules && n <= fsm.KnownRules
-	if n != 0 && !inRange {
+	if n < 0 || n > fsm.KnownRules {
 		return 0, usagef("--hold-rules must be between %d and %d, not %d: set it to the data format "+
 			"(rules version) of the release that you may roll back to, or to 0 to turn it off",
-			fsm.OldestHeldRules, fsm.KnownRules, n)
+			fsm.OldestRules, fsm.KnownRules, n)
 	}
 	return uint64(n), nil
 }

@@ -291,16 +291,6 @@ func TestTimeoutLeavesRoomForTheWait(t *testing.T) {
 	}
 }
 
-func TestRestartDoesNotWaitUnderOlderRules(t *testing.T) {
-	onWorkerBed(t, fsm.RulesQuietWait-1, func(b *workerBed) {
-		b.offer(1)
-		b.ready(1)
-		b.offer(2)
-		b.run("worker restart --wait 1m", 1, "can't be used yet", "botnode upgrade finalize")
-		b.during(func() { b.ready(2) }, "worker restart", 0)
-	})
-}
-
 func TestUnsafeSecondProcessIsAProblem(t *testing.T) {
 	for name, tc := range map[string]struct {
 		hazard   fsm.HazardLevel
@@ -354,18 +344,6 @@ func TestCatchUpSettings(t *testing.T) {
 		b.run("config set catch_up_bytes=128", 2, "at least 64KiB")
 		b.run("client-key create plain", 0, `\(events,rest\)`)
 		b.run("client-key create more --rights events,rest,catchup", 0, `\(events,rest,catchup\)`)
-	})
-}
-
-// TestWorkersNeedNewRules, and each command says so while they are held back.
-func TestWorkersNeedNewRules(t *testing.T) {
-	onWorkerBed(t, fsm.OldestHeldRules, func(b *workerBed) {
-		for _, line := range []string{
-			"worker status", "worker restart", "worker remove", "config set catch_up_time=1h",
-			"client-key create k --rights events,catchup",
-		} {
-			b.run(line, 1, `can't be used yet: .* older data format \(rules version 6\b`, "botnode upgrade finalize")
-		}
 	})
 }
 

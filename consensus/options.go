@@ -149,8 +149,6 @@ type Options struct {
 	// The bound keeps restarts short. A node that starts has to apply all entries above its snapshot, and until then it
 	// doesn't help the others to form a majority.
 	SnapshotBytes int64
-	// Paced reports whether Timeouts.Pace applies now. It must not block. Nil means always.
-	Paced func() bool
 	// Joining reports whether the node has been admitted, and has no vote yet. Nil means never.
 	Joining func() bool
 	// Effort estimates how many nanoseconds it would take to apply again all entries that Machine has applied. A
@@ -214,9 +212,6 @@ func (o Options) withDefaults() Options {
 	o.CacheBytes = cmp.Or(o.CacheBytes, 4<<20)
 	o.MaxEntryBytes = cmp.Or(o.MaxEntryBytes, 64<<20)
 	o.leastLog = cmp.Or(o.leastLog, 16<<20)
-	if o.Paced == nil {
-		o.Paced = func() bool { return true }
-	}
 	if o.Effort == nil {
 		o.Effort = func() int64 { return 0 }
 	}

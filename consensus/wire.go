@@ -30,9 +30,8 @@ type wire struct {
 	slowTrip time.Duration
 	// hasManyVoters means that the leader and one follower are no majority: see slowLine.
 	hasManyVoters atomic.Bool
-	// pace is Timeouts.Pace, and paced is Options.Paced.
-	pace  time.Duration
-	paced func() bool
+	// pace is Timeouts.Pace.
+	pace time.Duration
 	// limits bounds the size of AppendEntries requests.
 	limits    *appendLimits
 	acks      *acks
@@ -73,7 +72,7 @@ func newWire(o Options, hl hclog.Logger, addrs raft.ServerAddressProvider,
 	w := &wire{
 		layer: l, addr: raft.ServerAddress(o.Addr), rpcs: make(chan raft.RPC), done: make(chan struct{}),
 		wanted: wanted, follows: follows, limits: newAppendLimits(), acks: newAcks(), followers: newFollowers(commit),
-		timeout: o.RPCTimeout, pace: o.Timeouts.Pace, paced: o.Paced, support: newSupport(),
+		timeout: o.RPCTimeout, pace: o.Timeouts.Pace, support: newSupport(),
 		slowTrip: o.Timeouts.slowTrip(),
 		NetworkTransport: raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			ServerAddressProvider: addrs, Logger: hl, Stream: l, MaxPool: connsPerPeer,
@@ -222,7 +221,7 @@ func (w *wire) appendPortion(id raft.ServerID, target raft.ServerAddress,
 		return nil
 	}
 	if isHeartbeat(req) {
-		if w.acks.current(id, req.Term, w.pace) && w.paced() {
+		if w.acks.current(id, req.Term, w.pace) {
 			*resp = raft.AppendEntriesResponse{Term: req.Term, Success: true}
 			return nil
 		}

@@ -44,14 +44,6 @@ func (g *ErrorGroup) changeReleaseUsers(change func(Distinct) Distinct) {
 	}
 }
 
-// WithoutReleaseUsers returns the list as it may be reported under the rules before RulesCanaryEvidence.
-func (l ErrorList) WithoutReleaseUsers() ErrorList {
-	return l.edited(func(g *ErrorGroup) bool {
-		g.ByRelease = nil
-		return true
-	})
-}
-
 func (l ErrorList) hasReleaseUsers() bool {
 	return slices.ContainsFunc(l, func(g *ErrorGroup) bool { return len(g.ByRelease) > 0 })
 }

@@ -131,5 +131,4 @@ func TestErrorsCountUsersByRelease(t *testing.T) {
 	held := setup(t)
 	held.must(&Rules{N: RulesCanaryEvidence - 1})
 	held.wantCode(Refused, report(1, ann))
-	held.must(&ReportErrors{Bot: testBot, ID: 1, Groups: report(1, ann).Groups.WithoutReleaseUsers()})
 }

@@ -110,7 +110,7 @@ func (g *gen) begun() []byte {
 	}
 	rules := uint64(KnownRules)
 	if g.n("holds rules", 0, 7) == 7 {
-		rules = uint64(g.n("rules", OldestHeldRules, KnownRules-1))
+		rules = uint64(g.n("rules", firstHeldRules, KnownRules-1))
 	}
 	cmds := []Command{
 		&Init{ClusterID: "c"}, &Rules{N: rules}, &Up{Node: joe},
@@ -644,3 +644,6 @@ func (g *gen) ranges(b *Bot) []KVRange {
 	}
 	return []KVRange{{Sum: sum.Sum(), From: oneOf(g, "from", []string{"", "a"})}}
 }
+
+// firstHeldRules are the oldest rules that any version could hold, and so have in the log that it leaves.
+const firstHeldRules = 6

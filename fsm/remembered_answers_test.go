@@ -89,7 +89,7 @@ func (m mirror) fill(s *State) {
 
 func TestOlderRulesKeepNoAnswers(t *testing.T) {
 	b := setup(t)
-	b.must(&Rules{N: OldestHeldRules}, events(1, 1, ownMessage(2, 9)))
+	b.must(&Rules{N: firstHeldRules}, events(1, 1, ownMessage(2, 9)))
 	res := b.do(&RememberAnswers{Bot: testBot, Answers: []Answer{{Name: "a"}}})[0]
 	if n := b.bot().answers.byName.Len(); n != 0 || res.Code != Refused {
 		t.Errorf("%d answers; RememberAnswers is answered %v", n, res.Code)

@@ -273,9 +273,9 @@ const (
 	rulesOldPermits = 13 // a permit to identify is forgotten when it delays no other any more
 )
 
-// OldestHeldRules are the oldest rules at which an operator can keep a cluster with --hold-rules. Under these rules and
-// later ones, this code writes nothing that the version of botnode which introduced the rules can't read.
-const OldestHeldRules = 6
+// OldestRules are the oldest rules under which this code changes the state, and so those of the oldest version that it
+// runs beside. It still applies a log that has older rules, but proposes nothing until a leader has raised them.
+const OldestRules = 12
 
 // hasRules reports whether the given rules, or later ones, are in force.
 func (s *State) hasRules(rules uint64) bool { return s.Rules >= rules }

@@ -195,7 +195,7 @@ func TestSnapshotOfAnotherVersion(t *testing.T) {
 }
 
 func TestSnapshotIsPackedOnceTheRulesAllowIt(t *testing.T) {
-	for rules, format := range map[uint64]byte{OldestHeldRules: formatJSON, rulesPackedSnapshots: formatPacked} {
+	for rules, format := range map[uint64]byte{firstHeldRules: formatJSON, rulesPackedSnapshots: formatPacked} {
 		b := full(t)
 		b.state.Rules = rules
 		c, err := b.Capture()

@@ -11,10 +11,6 @@ import (
 	"github.com/botnode/botnode/internal/storage/datakey"
 )
 
-// rulesEncrypted is the first version of the rules (the cluster's data format) under which the log and snapshots are
-// encrypted. Under older rules a node must be able to go back to a version of botnode that can't read encrypted files.
-const rulesEncrypted = 7
-
 // purgeRetry is the wait after a failure to remove the unencrypted log and snapshots.
 const purgeRetry = 10 * time.Second
 
@@ -28,10 +24,10 @@ func (n *Node) openDataKey() (err error) {
 	return err
 }
 
-// encryptIfAllowed begins to encrypt log and snapshots if the cluster's rules allow it. A node that bootstraps or
-// joins calls it before its first entry, so that it writes nothing in clear.
-func (n *Node) encryptIfAllowed(rules uint64) error {
-	if rules < rulesEncrypted || n.o.Memory != nil {
+// encrypt begins to encrypt log and snapshots. A node that bootstraps or joins calls it before its first entry, so that
+// it writes nothing in clear.
+func (n *Node) encrypt() error {
+	if n.o.Memory != nil {
 		return nil
 	}
 	r := n.raft.Load()
@@ -46,9 +42,10 @@ func (n *Node) encryptIfAllowed(rules uint64) error {
 	return err
 }
 
-// encryptExisting encrypts a data directory that was begun under older rules, once the cluster's rules allow that.
+// encryptExisting encrypts a data directory that an early version has begun in clear. It waits for the rules, since
+// until then the node can go back to that version.
 func (n *Node) encryptExisting(ctx context.Context) {
-	if n.o.Memory != nil || n.Await(ctx, func(s *fsm.State) bool { return s.Rules >= rulesEncrypted }) != nil {
+	if n.o.Memory != nil || n.Await(ctx, func(s *fsm.State) bool { return s.Rules >= fsm.OldestRules }) != nil {
 		return
 	}
 	_ = pause.Try(ctx, purgeRetry, func() error { // Try fails only when the node ends
@@ -63,7 +60,7 @@ func (n *Node) encryptExisting(ctx context.Context) {
 
 // purgePlaintext begins to encrypt, and removes the log and snapshots that were written unencrypted.
 func (n *Node) purgePlaintext(ctx context.Context) error {
-	if err := n.encryptIfAllowed(rulesEncrypted); err != nil || !n.identity.PlaintextLeft() {
+	if err := n.encrypt(); err != nil || !n.identity.PlaintextLeft() {
 		return err
 	}
 	if err := n.raft.Load().Purge(ctx); err != nil {

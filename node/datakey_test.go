@@ -13,13 +13,10 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/consensus/store"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/storage/datakey"
 	"github.com/botnode/botnode/internal/testkit/simtest"
-	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/node/lab"
@@ -78,42 +75,6 @@ func TestNewClusterWritesNothingInClear(t *testing.T) {
 				t.Errorf("%s had something to remove", id)
 			}
 		}
-	})
-}
-
-// TestEncryptionBeginsWithItsRules: while older rules are held the search finds everything, afterwards nothing.
-func TestEncryptionBeginsWithItsRules(t *testing.T) {
-	simtest.Run(t, func(t *testing.T) {
-		dir, hold := simtest.Dir(t), uint64(fsm.OldestHeldRules)
-		joe := filepath.Join(dir, "joe")
-		l, ctx := tuned(t, dir, func(_ string, o *node.Options) { o.HoldRules = hold }, "joe")
-		writeMessages(ctx, t, l)
-		n := l.Node("joe")
-		_, err := restore(ctx, n, save(t, ctx, n), api.RestoreOptions{KeepSessions: true}) // which leaves a snapshot
-		must(t, err)
-		must(t, l.PutKV(ctx, "again", []byte(strings.Repeat(written, 5))))
-		must(t, l.Stop(ctx, "joe"))
-		raw := datadir.Raw(t, joe)
-		entries, snapshots := datadir.Decrypted(t, joe)
-		before := slices.Concat(entries, snapshots)
-		found, of := datadir.InClear(raw, before)
-		if found < of || len(snapshots) == 0 || !bytes.Contains(raw, []byte(written)) {
-			t.Fatalf("the search finds %d of %d entries and snapshots, or no text", found, of)
-		}
-		if strings.Contains(identityOf(t, joe), "encrypted") {
-			t.Error("node.json has a field that the previous version refuses")
-		}
-		hold = 0
-		must(t, l.Restart(ctx, "joe"))
-		wait.Until(t, "the end of the encryption", func() bool {
-			text := identityOf(t, joe)
-			return strings.Contains(text, "encrypted") && !strings.Contains(text, "clear_left")
-		})
-		must(t, l.Close())
-		if found, _ := datadir.InClear(datadir.Raw(t, joe), before); found > 0 {
-			t.Errorf("%d older entries or snapshots are left", found)
-		}
-		hidden(t, joe)
 	})
 }
 

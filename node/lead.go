@@ -56,8 +56,8 @@ func (n *Node) followWorker(ctx context.Context, id string) {
 }
 
 // askEarlierTerms finds out when the earlier leaders can last have answered a node's request for freshness. That lets
-// the shard manager give an unreachable node's shards away sooner. Without an answer, as from voters of an older
-// version, the shard manager counts a node's silence from the beginning of this term.
+// the shard manager give an unreachable node's shards away sooner. Without an answer, the shard manager counts a
+// node's silence from the beginning of this term.
 func (n *Node) askEarlierTerms(ctx context.Context, term uint64) {
 	at, err := n.raft.Load().EarlierTermsEnded(ctx, term)
 	if err != nil {

@@ -17,7 +17,7 @@ func (n *Node) openMember() {
 		HoldRules: n.o.HoldRules, HoldBots: n.o.HoldBots,
 		ClusterID: &n.clusterID, Identity: n.identity, Gossip: n.gossip, Transport: n.transport, Raft: n.raft.Load(),
 		State: n.Replica, Manager: n.manager, Peers: n.peers, Keys: n.keys, Bots: n.bots, Log: n.log,
-		Encrypt: n.encryptIfAllowed, Open: n.openPrograms, ProposeInTerm: n.late.Lead, Fatal: n.o.Fatal,
+		Encrypt: n.encrypt, Open: n.openPrograms, ProposeInTerm: n.late.Lead, Fatal: n.o.Fatal,
 		Life: n.ctx, Go: n.run,
 	}
 	for _, b := range n.o.Bots {

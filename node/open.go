@@ -74,6 +74,7 @@ func (n *Node) openState() {
 	}
 	n.late.id = n.o.ID
 	n.late.raft = n.raft.Load
+	n.late.machine = n.machine
 	n.Replica = replica.New(replica.Options{
 		Machine: n.machine, Log: &n.late, ClusterID: n.ClusterID, Fresh: func() bool { return n.manager.Fresh() },
 	})
@@ -212,7 +213,6 @@ func (n *Node) openRaft() error {
 		Timeouts:      n.o.Timeouts, Memory: n.o.Memory.log(), Metrics: n.o.Metrics,
 		Logger: n.log.Named("raft"), Fatal: n.fatal().raft,
 		Joining: n.identity.AwaitsVote,
-		Paced:   func() bool { return n.machine.Rules() >= fsm.RulesFewHeartbeats },
 	})
 	if err != nil {
 		return err

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -118,11 +117,6 @@ func (n *Node) Distance(bot string) deferral.Distance {
 // Steps returns the transport through which the cluster remembers the results of a bot's steps, which are its slow
 // calls to other services.
 func (n *Node) Steps(bot string) (*rest.RoundTripper, error) {
-	allowed := false
-	n.View(func(s *fsm.State) { allowed = s.Allows(fsm.KindRememberAnswers) })
-	if !allowed {
-		return nil, errors.New("steps need rules version 7: upgrade all nodes, and run `botnode upgrade finalize`")
-	}
 	return n.bots.Bot(bot).Steps()
 }
 

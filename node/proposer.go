@@ -17,18 +17,46 @@ import (
 // lateProposer passes commands on to the cluster's log, and fails until that log is open. It exists because of the
 // order of the start: the state machine needs its observers before Raft begins to apply, and those observers need a
 // proposer.
+//
+// It also passes nothing on while the rules are older than fsm.OldestRules, so no other code has to know those rules.
+// That covers the commands of Submit too: only a registered process has any, and it registers through Propose.
 type lateProposer struct {
-	id   string // this node's id
-	p    atomic.Pointer[forward.Proposer]
-	raft func() *consensus.Raft // returns nil until Raft is open
+	id      string // this node's id
+	machine *fsm.Machine
+	p       atomic.Pointer[forward.Proposer]
+	raft    func() *consensus.Raft // returns nil until Raft is open
 }
 
 // Propose implements replica.Log, as do the methods that follow.
 func (l *lateProposer) Propose(ctx context.Context, cmd []byte) ([]byte, error) {
-	if p := l.p.Load(); p != nil {
-		return p.Propose(ctx, cmd)
+	p := l.p.Load()
+	if p == nil {
+		return nil, peers.ErrStarting
 	}
-	return nil, peers.ErrStarting
+	if err := l.awaitRules(ctx); err != nil {
+		return nil, err
+	}
+	return p.Propose(ctx, cmd)
+}
+
+// errOldRules counts as consensus.ErrNoLeader, because it proves that the command wasn't appended.
+var errOldRules = fmt.Errorf("%w that has raised the data format (rules version) to %d",
+	consensus.ErrNoLeader, fsm.OldestRules)
+
+// awaitRules waits until this node has applied rules under which it may propose.
+func (l *lateProposer) awaitRules(ctx context.Context) error {
+	for l.machine.Rules() < fsm.OldestRules {
+		changed := l.machine.Changed()
+		if l.machine.Rules() >= fsm.OldestRules { // they have risen before the channel was taken
+			break
+		}
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return errOldRules
+		}
+	}
+	return nil
 }
 
 // LinearizableIndex returns an index that covers what is committed.
@@ -110,6 +138,9 @@ func (l *lateProposer) Lead(term uint64, cmd []byte) func(context.Context) ([]by
 	}
 	if leads, ok := r.Established(); !ok || leads != term {
 		return func(context.Context) ([]byte, error) { return nil, consensus.ErrNotLeader }
+	}
+	if l.machine.Rules() < fsm.OldestRules {
+		return func(context.Context) ([]byte, error) { return nil, errOldRules }
 	}
 	// If leadership ends from here on, Raft refuses.
 	f := r.Propose(fsm.EncodeBatch([][]byte{cmd}))

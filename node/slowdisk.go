@@ -57,12 +57,10 @@ func (n *Node) watchDisk(ctx context.Context) {
 		hasWarned bool
 	)
 	pause.Every(ctx, diskCheckEvery, func(now time.Time) {
-		var mayReport, isReported bool
-		if !n.member.CatchingUp() { // until then the state may have a report that was taken back long ago
-			n.View(func(s *fsm.State) {
-				mayReport = s.Allows(fsm.KindReportSlowDisk)
-				isReported = s.HasSlowDisk(n.o.ID)
-			})
+		mayReport := !n.member.CatchingUp() // until then the state may have a report that was taken back long ago
+		isReported := false
+		if mayReport {
+			n.View(func(s *fsm.State) { isReported = s.HasSlowDisk(n.o.ID) })
 		}
 		if isReported && verdict.changedAt.IsZero() { // by an earlier process
 			verdict.markSlow(now)

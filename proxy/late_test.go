@@ -156,7 +156,6 @@ func TestWhatIsNotDeferred(t *testing.T) {
 		kind, earlier string
 	}{
 		"switched off":         {lateOptions{}, "command", ""},
-		"rules 7":              {lateOptions{settings: link.Settings{Defer: true}, rules: 7}, "command", "reply:a"},
 		"a key without defer":  {lateOptions{rights: fsm.RightREST}, "command", ""},
 		"autocompletion":       {deferringWorker, "autocomplete", ""},
 		"a command with modal": {deferringWorker, "command", "open:form"},

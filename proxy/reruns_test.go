@@ -61,12 +61,6 @@ func TestRerunComparesUploads(t *testing.T) {
 }
 
 func TestMatchingByOrder(t *testing.T) {
-	onRerunBed(t, fsm.RulesMatchByContent-1, func(r *rerunBed) {
-		r.sendRows(toChannel, "1 2")
-		r.killNode()
-		r.sendRows(toChannel, "3 4 5")
-		r.wantShown("1 2 5")
-	})
 	onRerunBedWith(t, fsm.KnownRules, link.Settings{MatchByOrder: true}, func(r *rerunBed) {
 		r.sendRows(toChannel, "1 2")
 		r.crash()
@@ -75,13 +69,13 @@ func TestMatchingByOrder(t *testing.T) {
 	})
 }
 
-func TestRerunAfterAnUpgrade(t *testing.T) {
+// An earlier run has stored its answers by their order, as all versions before 0.2b did.
+func TestRerunFindsAnswersByOrder(t *testing.T) {
 	for name, route := range creatingRoutes {
 		t.Run(name, func(t *testing.T) {
-			onRerunBed(t, fsm.RulesMatchByContent-1, func(r *rerunBed) {
+			onRerunBedWith(t, fsm.KnownRules, link.Settings{MatchByOrder: true}, func(r *rerunBed) {
 				r.sendRows(route, "title 1")
-				r.must(&fsm.Rules{N: fsm.RulesMatchByContent})
-				r.crash()
+				r.killNode()
 				r.sendRows(route, "title 2")
 				r.wantShown("title 1 2")
 			})

@@ -53,19 +53,13 @@ func (d *dispatcher) proposeAcks() {
 	if len(acks) == 0 {
 		return
 	}
-	var together, awaited bool
-	d.m.o.Machine.View(func(_ uint64, s *fsm.State) { together = s.Rules >= fsm.RulesDoneTogether })
+	awaited := false
 	for _, a := range acks {
 		e := a.entry
-		key := protocol.EntryKey{Bot: e.Bot, Pos: e.Pos}
-		for rest := a.handlers; len(rest) > 0; {
-			done := &fsm.Done{Bot: e.Bot, Shard: e.Shard, Pos: e.Pos, Handler: rest[0], Runner: d.m.o.Self}
-			rest = rest[1:]
-			if together {
-				done.Also = rest
-				rest = nil
-			}
-			d.acknowledgeLater(key, a.generation, done)
+		if len(a.handlers) > 0 {
+			d.acknowledgeLater(protocol.EntryKey{Bot: e.Bot, Pos: e.Pos}, a.generation, &fsm.Done{
+				Bot: e.Bot, Shard: e.Shard, Pos: e.Pos, Handler: a.handlers[0], Also: a.handlers[1:], Runner: d.m.o.Self,
+			})
 		}
 		awaited = awaited || d.m.ackAwaited(e)
 	}

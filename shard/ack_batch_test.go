@@ -8,12 +8,10 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// A node of an older version can't read a Done with several handlers.
-func TestHandlersShareAnAcknowledgementOnceAllNodesKnowIt(t *testing.T) {
+func TestHandlersShareAnAcknowledgement(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
-		for rules, want := range map[uint64]int{fsm.RulesDoneTogether - 1: 3, fsm.RulesDoneTogether: 1} {
-			m, p := newTestManager(t, &BotOptions{Name: "default"})
-			p.do(&fsm.Rules{N: rules})
+		m, p := newTestManager(t, &BotOptions{Name: "default"})
+			p.do(&fsm.Rules{N: fsm.KnownRules})
 			journal(t, p, 0)
 			oneEntry(p, "a", "b", "c")
 			p.machine.View(func(_ uint64, s *fsm.State) {
@@ -26,10 +24,9 @@ func TestHandlersShareAnAcknowledgementOnceAllNodesKnowIt(t *testing.T) {
 			m.disp.proposeAcks()
 			awaitDone(t, p)
 			p.mu.Lock()
-			if len(p.submitted) != want {
-				t.Errorf("rules %d: %d commands, want %d", rules, len(p.submitted), want)
+			if len(p.submitted) != 1 {
+				t.Errorf("%d commands, want one", len(p.submitted))
 			}
 			p.mu.Unlock()
-		}
 	})
 }

@@ -23,9 +23,6 @@ func (ol *ownerLoop) submit(p protocol.Propose, done func(fsm.Result, error)) {
 	}
 	events, split := p.Cmd.(*fsm.Events)
 	split = split && len(encoded) >= fsm.FragmentsFrom && len(encoded) <= fsm.MaxCommand
-	if split {
-		ol.m.o.Machine.View(func(_ uint64, s *fsm.State) { split = s.Allows(fsm.KindFragment) })
-	}
 	if !split {
 		ol.m.submit(encoded, done)
 		return

@@ -255,9 +255,9 @@ func (m *Manager) view(ref fsm.ShardRef) (v protocol.View) {
 			ConfigRev: b.ConfigRev, Intents: b.Config.Intents, API: b.Config.API,
 			Backlog: b.BacklogBytes() + b.ArrivingBytes(), Bound: m.BacklogBound(s), Successor: b.Successor(sh.Key),
 			Announced: b.SuccessionRev, Begun: sh.Intents, Owes: sh.Owes, Retired: b.Retired(sh.Key),
-			NoSuccessors: !s.Allows(fsm.KindSuccession), Audience: s.Audience(b, &sh), AwaitsResume: sh.AwaitsResume(),
+			Audience: s.Audience(b, &sh), AwaitsResume: sh.AwaitsResume(),
 			Delay: time.Duration(s.EventDelayMS(b)) * time.Millisecond, Guesses: b.Config.EventDelayMS == nil,
-			MovesAreRefused: b.RefusedMoves.At != "", Repairs: s.Allows(fsm.KindRepair), AwaitsRepair: sh.AwaitsRepair,
+			MovesAreRefused: b.RefusedMoves.At != "", AwaitsRepair: sh.AwaitsRepair,
 		}
 		v.Permit, v.HasPermit = b.Permit(v.Key)
 	})

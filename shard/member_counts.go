@@ -51,7 +51,7 @@ func (m *Manager) countIsDue(bot string, countedAt, now time.Time) (isDue bool) 
 	}
 	m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		b := s.Bot(bot)
-		if b == nil || !s.Allows(fsm.KindCountMembers) {
+		if b == nil {
 			return
 		}
 		// Each bot has its own times, so that not all clusters ask Discord at once.

@@ -9,7 +9,7 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// permitWait is the leader's answer to a request for a permit. Leaders of older versions send no answer.
+// permitWait is the leader's answer to a request for a permit.
 type permitWait struct {
 	MS int64 `json:"wait_ms,omitempty"` // least wait until a permit
 }

@@ -156,7 +156,7 @@ func (m *Manager) renewSession(ref fsm.ShardRef) {
 	var cmd []byte
 	m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		b := s.Bot(ref.Bot)
-		if b == nil || !s.Allows(fsm.KindSuccession) {
+		if b == nil {
 			return
 		}
 		replacing := b.Next != 0 || slices.ContainsFunc(b.Shards(), func(sh fsm.Shard) bool { return sh.IsRenewing() })

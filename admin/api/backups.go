@@ -88,7 +88,7 @@ type BackupStatus struct {
 	// or "computer" then. The cluster doesn't know whether that copy still exists.
 	OffMachinesMS    int64  `json:"off_machines_ms"`
 	OffMachinesPlace string `json:"off_machines_place,omitempty"`
-	// Unrecorded is set before rules version 10. NewestMS is then only what the running nodes have saved.
+	// Unrecorded is never set since version 0.6.
 	Unrecorded bool `json:"unrecorded,omitempty"`
 }
 

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 
 	"github.com/botnode/botnode/admin/internal/wire"
@@ -85,7 +84,7 @@ func (c *Client) DeadLettersFrom(ctx context.Context, pos uint64, limit int) (ou
 }
 
 // DeadLetterPage returns a page of the bot's dead letters starting at from, and the position of the next page, or 0
-// at the end. A page may be empty before the end. If handler is set, only that handler's dead letters are returned.
+// at the end. If handler is set, only that handler's dead letters are returned.
 func (c *Client) DeadLetterPage(
 	ctx context.Context, handler string, from uint64,
 ) (page []DeadLetter, next uint64, err error) {
@@ -96,14 +95,10 @@ func (c *Client) DeadLetterPage(
 	if err := c.get(ctx, "/dead-letters", q, &page); err != nil {
 		return nil, 0, err
 	}
-	// Older nodes ignore ?from= and ?handler=, so filter here too.
-	page = slices.DeleteFunc(page, func(d DeadLetter) bool { return d.Pos < from })
 	if len(page) == 0 {
 		return nil, 0, nil
 	}
-	next = page[len(page)-1].Pos + 1
-	ofOthers := func(d DeadLetter) bool { return handler != "" && !slices.Contains(d.Handlers, handler) }
-	return slices.DeleteFunc(page, ofOthers), next, nil
+	return page, page[len(page)-1].Pos + 1, nil
 }
 
 // DeadLetterAt returns the dead letter at a position.

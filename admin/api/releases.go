@@ -80,7 +80,7 @@ type ReleaseList struct {
 	// Installs has the progress of the release that ReleaseClient.Progress asked for, on each living node that has the
 	// worker's command.
 	Installs []NodeInstall `json:"installs,omitempty"`
-	// Phase says how far the rollout has got that ReleaseClient.Follow asked for. Older nodes leave it out.
+	// Phase says how far the rollout has got that ReleaseClient.Follow asked for.
 	Phase string `json:"phase,omitempty"`
 }
 
@@ -157,7 +157,7 @@ type ReleaseSums struct {
 	// StateFiles are the files that the nodes have seen the bot write, and that aren't replicated.
 	StateFiles []string `json:"state_files,omitempty"`
 	// Command is the bot's command now: that of the current release, or else that of the node which answers, if it
-	// accepts deploys. Rules is the rules version in force. Older nodes leave out both.
+	// accepts deploys. Rules is the rules version in force.
 	Command []string `json:"command,omitempty"`
 	Rules   uint64   `json:"rules,omitempty"`
 	// Project is the id in the current release's botnode-project.yaml, or "".

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/base/shellword"
 	"github.com/botnode/botnode/internal/hosts/project"
 	"github.com/botnode/botnode/internal/operator/errs"
@@ -28,8 +27,7 @@ func currentCommand(list *api.ReleaseList) []string {
 
 // serviceCommand returns the command that the nodes' services are to have.
 func (f *facts) serviceCommand() []string {
-	hasOldRules := f.cluster != nil && f.cluster.status.Rules < fsm.RulesReleaseCommand
-	if first := f.firstRecord(); first != nil && !hasOldRules {
+	if first := f.firstRecord(); first != nil {
 		return first.Command
 	}
 	return f.request.Command

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/operator/errs"
 )
 
@@ -72,9 +71,6 @@ func (g *rolling) markOutdated(ctx context.Context, isAbsentOutdated func(api.No
 }
 
 func (g *rolling) setOutdated(ctx context.Context, via *goNode, member api.Node, isOutdated bool) error {
-	if via.status.Rules < fsm.RulesOutdated {
-		return g.drainIfOutdated(ctx, via, member, isOutdated)
-	}
 	if isOutdated && !member.Outdated {
 		g.printf("note: the node %s runs no handlers until you run `botnode restart` with its host back\n", member.ID)
 	}
@@ -83,22 +79,6 @@ func (g *rolling) setOutdated(ctx context.Context, via *goNode, member api.Node,
 	}
 	return try(ctx, startWait, func(ctx context.Context) error {
 		return g.client(via.machine).MarkOutdated(ctx, member.ID, isOutdated)
-	})
-}
-
-// drainIfOutdated is for a cluster whose rules are too old for the mark. Each version of botnode obeys a drain. But
-// nothing tells this drain from an operator's, so only the operator ends it.
-func (g *rolling) drainIfOutdated(ctx context.Context, via *goNode, member api.Node, isOutdated bool) error {
-	if !isOutdated {
-		if member.Draining && member.Alive {
-			g.printf("note: the node %s is up to date, but drained; `botnode undrain %[1]s` ends that\n", member.ID)
-		}
-		return nil
-	}
-	g.printf("note: the node %s is drained, so that it runs no handlers. With its host back, "+
-		"run `botnode restart`, and only then `botnode undrain %[1]s`\n", member.ID)
-	return try(ctx, startWait, func(ctx context.Context) error {
-		return g.client(via.machine).Drain(ctx, member.ID, true)
 	})
 }
 

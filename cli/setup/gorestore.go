@@ -68,7 +68,7 @@ func (p *planner) noteKnownVariables() {
 
 // rulesOfGoBackup returns the rules of the backup that a bot in Go is restored from, or 0 if there are none to hold.
 func (f *facts) rulesOfGoBackup() uint64 {
-	if !f.request.inGo || f.backup == nil || f.backup.state.Rules < fsm.OldestHeldRules {
+	if !f.request.inGo || f.backup == nil {
 		return 0
 	}
 	return f.backup.state.Rules

@@ -45,7 +45,7 @@ func TestPlanOfARestoreComparesTheFolderWithTheBackupsBuild(t *testing.T) {
 
 func TestRestoredGoBotKeepsTheFormatOfItsBackup(t *testing.T) {
 	t.Parallel()
-	for rules, want := range map[uint64]uint64{fsm.KnownRules - 1: fsm.KnownRules - 1, fsm.OldestHeldRules - 1: 0} {
+	for rules, want := range map[uint64]uint64{fsm.KnownRules - 1: fsm.KnownRules - 1, fsm.OldestRules - 1: fsm.OldestRules - 1} {
 		if got := makePlan(lostGoBot("devel-222222", rules)).steps[0].record.HoldRules; got != want {
 			t.Errorf("with a backup of rules %d, the nodes hold %d, want %d", rules, got, want)
 		}

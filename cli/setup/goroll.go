@@ -186,7 +186,7 @@ func (r *run) meetRequirements(ctx context.Context, at *goNode) (refusal error) 
 			refusal = fmt.Errorf("%w: %w", ErrStart, err)
 			return nil
 		}
-		if r.observe(ctx, at); at.hasCrashed || errors.Is(err, errs.ErrNotFound) { // an older botnode lacks the route
+		if r.observe(ctx, at); at.hasCrashed {
 			return nil
 		}
 		return err

@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/hosts/ssh"
 	"github.com/botnode/botnode/internal/operator/errs"
 )
@@ -83,6 +84,11 @@ func (g *rolling) prepare(ctx context.Context) error {
 		return err
 	}
 	for _, n := range g.nodes {
+		if n.isReady && n.status.Rules < fsm.OldestRules {
+			err := fmt.Errorf("%w: the cluster's data format is rules version %d, and this botnode needs at least %d",
+				errs.ErrRefused, n.status.Rules, fsm.OldestRules)
+			return errs.WithHint(err, "first deploy the bot with botnode 0.5, and run `botnode upgrade finalize`")
+		}
 		// A build with a newer botnode would otherwise change the data's format, which the previous build can't read.
 		target.holdRules = max(target.holdRules, n.status.Rules)
 		for _, member := range n.status.Nodes {

@@ -2,7 +2,6 @@ package setup
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -61,10 +60,6 @@ func (g *rolling) watch(ctx context.Context, duration time.Duration) error {
 			continue
 		}
 		found, err := g.newErrors(ctx)
-		if errors.Is(err, errs.ErrNotFound) {
-			g.printf("note: this build has an older botnode, so it is watched only for crashes\n")
-			isJudged = false
-		}
 		if err != nil { // the next round asks again
 			continue
 		}

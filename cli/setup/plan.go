@@ -24,6 +24,7 @@ const (
 	leave         action = "leave"     // has a running member leave
 	retire        action = "retire"    // turns off the node of a host that has left
 	restart       action = "restart"   // restarts a member with other files, while all others are up
+	awaitNodes    action = "await"     // waits for members that were restarted together
 	markUpToDate  action = "uptodate"  // lets an outdated node run handlers again
 	stayOffline   action = "offline"   // keeps the cluster from Discord while the old bot runs
 	storeToken    action = "token"     // stores the bot's token

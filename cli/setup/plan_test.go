@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/hosts/project"
 	"github.com/botnode/botnode/internal/hosts/ssh"
 )
@@ -33,7 +34,7 @@ func emptyMachine(name string) *machine {
 
 // world returns the facts of a run that wants some hosts, of which setup has made a working cluster of members.
 func world(members, wanted string) *facts {
-	own := build{Version: "0.2.0", rules: 9}
+	own := build{Version: "0.2.0", rules: 13}
 	f := &facts{
 		request: Options{Hosts: hostsOf(wanted), Command: botCommand}, own: own,
 		binaries: map[string]binarySource{"amd64": {build: own, arch: "amd64", file: "self", isOwn: true}},
@@ -51,7 +52,7 @@ func world(members, wanted string) *facts {
 		return f
 	}
 	f.cluster = &cluster{
-		status: api.Status{ClusterID: "one", Rules: 9}, hasBotToken: true, hasReleases: true, served: true, knowsProject: true,
+		status: api.Status{ClusterID: "one", Rules: 13}, hasBotToken: true, hasReleases: true, served: true, knowsProject: true,
 	}
 	f.known = project.Secrets{Cluster: "one", Hosts: strings.Fields(members)}
 	f.fileHosts = hostsOf(members)
@@ -127,8 +128,6 @@ func on(name string, alter func(*machine)) change { return func(f *facts) { alte
 func removing(names string) change { return func(f *facts) { f.request.Remove = hostsOf(names) } }
 
 func upgrading(f *facts) { f.request.Upgrade = true }
-
-func newRules(f *facts) { f.cluster.status.Rules = 10 }
 
 func naming(command string) change {
 	return func(f *facts) {
@@ -241,7 +240,7 @@ func TestPlan(t *testing.T) {
 			steps:   "backup restart:c restart:a backup verify"},
 		{name: "never older", members: "a", wanted: "a", changes: []change{ofVersion("a", "0.10.0"), upgrading}, problem: "newer"},
 		{name: "never older rules", members: "a", wanted: "a", problem: "newer",
-			changes: []change{ofVersion("a", "0.2.0+other"), upgrading, func(f *facts) { f.cluster.status.Rules = 10 }}},
+			changes: []change{ofVersion("a", "0.2.0+other"), upgrading, func(f *facts) { f.cluster.status.Rules = 14 }}},
 		{name: "never an older commit", members: "a", wanted: "a", problem: "newer",
 			changes: []change{ofVersion("a", "0.2.0+other"), upgrading, func(f *facts) {
 				f.own.Committed = time.Unix(1, 0)
@@ -251,21 +250,18 @@ func TestPlan(t *testing.T) {
 			steps: "binary install:b install:c join:b join:c remember backup verify"},
 		{name: "a restart needs a majority", members: "a b", wanted: "a b", problem: "without a majority",
 			changes: []change{ofVersion("a b", "0.1.0"), upgrading}},
-		{name: "a new command is deployed", members: "a b", wanted: "a b", changes: []change{newRules, naming("npm start")},
+		{name: "a new command is deployed", members: "a b", wanted: "a b", changes: []change{naming("npm start")},
 			steps: "remember command backup verify"},
 		{name: "a copy of the folder, for a second bot", members: "a", wanted: "a", problem: "another bot's token",
-			changes: []change{newRules, naming("npm start"), func(f *facts) { f.hasOtherToken = true }}},
+			changes: []change{naming("npm start"), func(f *facts) { f.hasOtherToken = true }}},
 		{name: "a killed run has only written the command", members: "a", wanted: "a", steps: "command backup verify",
-			changes: []change{newRules, naming("npm start"), func(f *facts) { f.fileCommand = f.request.Command }}},
+			changes: []change{naming("npm start"), func(f *facts) { f.fileCommand = f.request.Command }}},
 		{name: "the release has the command already", members: "a", wanted: "a", steps: "remember backup verify",
-			changes: []change{newRules, naming("npm start"), func(f *facts) { f.cluster.command = f.request.Command }}},
+			changes: []change{naming("npm start"), func(f *facts) { f.cluster.command = f.request.Command }}},
 		{name: "back to the command of the services", members: "a", wanted: "a", steps: "command backup verify",
-			changes: []change{newRules, naming("node bot.js"), func(f *facts) { f.cluster.command = []string{"x"} }}},
+			changes: []change{naming("node bot.js"), func(f *facts) { f.cluster.command = []string{"x"} }}},
 		{name: "a repair undoes no rollback", members: "a b c", wanted: "a b c", steps: "install:a drop:a join:a backup verify",
-			changes: []change{newRules, wiped("a"), func(f *facts) { f.cluster.command = []string{"x"} }}},
-		{name: "a new command under old rules, after the joins", members: "a", wanted: "a b c",
-			changes: []change{naming("npm start")},
-			steps:   "install:b install:c join:b join:c restart:a remember backup verify"},
+			changes: []change{wiped("a"), func(f *facts) { f.cluster.command = []string{"x"} }}},
 
 		{name: "no token", wanted: "a", changes: []change{func(f *facts) { f.hasToken = false }}, problem: "DISCORD_TOKEN"},
 		{name: "a token that Discord refuses", members: "a", wanted: "a", steps: "token backup verify",
@@ -318,10 +314,11 @@ func TestAnUpgradeHoldsTheRulesUntilItIsFinalized(t *testing.T) {
 		inForce, held, want uint64
 		version             string
 	}{
-		{name: "an upgrade to new rules", inForce: 8, version: "0.1.0", want: 8},
-		{name: "an upgrade within the rules", inForce: 9, version: "0.1.0"},
-		{name: "a later run", inForce: 8, held: 8, version: "0.2.0", want: 8},
-		{name: "finalized", inForce: 9, held: 8, version: "0.2.0"},
+		{name: "an upgrade to new rules", inForce: 12, version: "0.1.0", want: 12},
+		{name: "an upgrade from before the last release", inForce: 11, held: 11, version: "0.1.0", want: 12},
+		{name: "an upgrade within the rules", inForce: 13, version: "0.1.0"},
+		{name: "a later run", inForce: 12, held: 12, version: "0.2.0", want: 12},
+		{name: "finalized", inForce: 13, held: 12, version: "0.2.0"},
 	} {
 		f := world("a", "a b c")
 		upgrading(f)
@@ -333,6 +330,25 @@ func TestAnUpgradeHoldsTheRulesUntilItIsFinalized(t *testing.T) {
 				t.Errorf("%s: %q holds %d, want %d", tt.name, s.text, s.record.HoldRules, tt.want)
 			}
 		}
+	}
+}
+
+// An upgraded node gets ready only when no older node runs, so a restart that waits for it would never end.
+func TestAnUpgradeFromBeforeTheLastReleaseWaitsOnlyAtItsEnd(t *testing.T) {
+	f := world("a b c", "a b c")
+	upgrading(f)
+	for _, host := range []string{"a", "b", "c"} {
+		ofVersion(host, "0.1.0")(f)
+	}
+	f.cluster.status.Rules = fsm.OldestRules - 1
+	var got []action
+	for _, s := range makePlan(f).steps {
+		if s.action == restart || s.action == startNode || s.action == awaitNodes {
+			got = append(got, s.action)
+		}
+	}
+	if want := []action{startNode, startNode, startNode, awaitNodes}; !slices.Equal(got, want) {
+		t.Errorf("the steps are %v, want %v", got, want)
 	}
 }
 

@@ -39,6 +39,10 @@ func (p *planner) planNodes() {
 	for _, m := range p.wanted() {
 		p.planInstall(m)
 	}
+	if p.skipsLastRelease() { // before any join, which the older nodes' rules would prevent
+		p.planRestartOfAll(restarting)
+		restarting = nil
+	}
 	p.noteInstances(joining)
 	if p.cluster == nil {
 		p.via = joining[0]
@@ -226,6 +230,18 @@ func (p *planner) planRestarts(members []*machine) {
 			p.refuse("name a third host too", "a restart of %s would leave the cluster without a majority", m.host)
 		}
 	}
+}
+
+// planRestartOfAll restarts the running members without waiting for each. An upgraded node gets ready only when no
+// older node runs any more.
+func (p *planner) planRestartOfAll(members []*machine) {
+	for _, m := range members {
+		s := p.stepFor(startNode, m)
+		if changes := s.changes(); len(changes) > 0 {
+			p.add(s, "restart the node on %s with %s", m.host, strings.Join(changes, ", "))
+		}
+	}
+	p.add(step{action: awaitNodes, on: p.via}, "wait until all nodes are ready")
 }
 
 func (p *planner) runsWorker(m *machine) bool {

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/Masterminds/semver/v3"
+
+	"github.com/botnode/botnode/fsm"
 )
 
 // This file decides which botnode each host gets. The cluster keeps its version until the user asks for an upgrade, so
@@ -62,6 +64,11 @@ func (p *planner) isUpgrade() bool {
 	return p.request.Upgrade && hasWork
 }
 
+// skipsLastRelease reports whether the upgrade is from rules under which this version takes no work.
+func (p *planner) skipsLastRelease() bool {
+	return p.isUpgrade() && !p.request.inGo && p.cluster != nil && p.cluster.status.Rules < fsm.OldestRules
+}
+
 func (p *planner) checkVersions() {
 	differing := p.differing()
 	if len(differing) == 0 {
@@ -78,6 +85,9 @@ func (p *planner) checkVersions() {
 	case !p.request.Upgrade:
 		p.note("%s keeps botnode %s; --upgrade brings the hosts to this one, %s",
 			differing[0].host, differing[0].version, p.own.Version)
+	case p.skipsLastRelease():
+		p.note("the nodes' data format is older than that of botnode 0.5, so the bot pauses until all nodes are " +
+			"restarted. Afterwards only a backup leads back to their version")
 	case p.heldRules() != 0:
 		p.note("the data keeps its old format, so that you can go back. When the new version has proved itself, " +
 			"run `botnode upgrade finalize`")
@@ -107,8 +117,11 @@ func (p *planner) heldRules() uint64 {
 	}
 	inForce := p.cluster.status.Rules
 	beginsHold := p.isUpgrade() && inForce < p.own.rules
-	if beginsHold || held == inForce {
-		return inForce
+	switch {
+	case beginsHold:
+		return max(inForce, fsm.OldestRules)
+	case held == inForce:
+		return held
 	}
 	return 0
 }

@@ -43,7 +43,7 @@ func (r *run) take(ctx context.Context, s step) error {
 		saveBackup: r.saveBackup, verify: r.verify, carryOver: r.carryOver, setHome: r.setHome,
 		stayOffline: r.stayOffline, deployStopped: r.deployStopped, startBot: r.startBot, fetchFiles: r.fetchFiles,
 		stopBot: r.stopBot, export: r.export, turnOff: r.turnOff, uninstall: r.uninstall, forget: r.forget,
-		markUpToDate: r.markUpToDate, introduce: r.introduce,
+		markUpToDate: r.markUpToDate, introduce: r.introduce, awaitNodes: r.awaitNodes,
 	}
 	return actions[s.action](r.tellingOfWaits(ctx), s)
 }
@@ -250,6 +250,8 @@ func (r *run) retire(ctx context.Context, s step) error {
 }
 
 // restart is an install while all other members are up. The next step begins only when this member is back.
+func (r *run) awaitNodes(ctx context.Context, s step) error { return r.awaitAll(ctx, s.on) }
+
 func (r *run) restart(ctx context.Context, s step) error {
 	if err := r.awaitSpares(ctx, s.on); err != nil {
 		return err

@@ -151,8 +151,7 @@ func (p *Proposer) Submit(cmd []byte, done func(res []byte, err error)) {
 }
 
 // SubmitShared is Submit for a command that is sent at the same moment as commands of other nodes. The leader waits
-// briefly for those, and writes all together: see consensus.Raft.ProposeShared. A leader of an older version refuses
-// the command.
+// briefly for those, and writes all together: see consensus.Raft.ProposeShared.
 func (p *Proposer) SubmitShared(cmd []byte, done func(res []byte, err error)) {
 	if err := p.submit(context.Background(), command{bytes: cmd, done: done, urgency: shares}); err != nil {
 		done(nil, err)

@@ -52,7 +52,7 @@ type Late struct {
 	ForClients bool
 	// Notice is the text that Defer sends if the record says that the bot was stopped.
 	Notice string
-	// SaysUnanswered lets Withdraw leave the text deferral.Unanswered, which an older node would take for an answer.
+	// SaysUnanswered lets Withdraw leave the text deferral.Unanswered.
 	SaysUnanswered bool
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/operator/errs"
 )
 
 // After a restore the bots may be held: they stay offline until `botnode unhold`. That keeps a restore into the wrong
@@ -65,8 +64,8 @@ func difference(backup *fsm.State, runs map[string]Account, own bool) string {
 }
 
 // decideHold marks a backup's state as held, or as not held. asked is the operator's --hold, or nil if that wasn't
-// given. A cluster that is held stays held. The backup's state must already have the rules that will be in force.
-func (k *Keeper) decideHold(b *Backup, asked *bool) error {
+// given. A cluster that is held stays held.
+func (k *Keeper) decideHold(b *Backup, asked *bool) {
 	why := ""
 	if asked == nil || *asked {
 		why = difference(b.State, k.accounts(), b.Header.Cluster == k.o.ClusterID())
@@ -78,12 +77,4 @@ func (k *Keeper) decideHold(b *Backup, asked *bool) error {
 		why = "a backup was restored on a node with --hold-bots"
 	}
 	b.State.BotsHeld = cmp.Or(why, k.o.State.BotsHeld())
-	if why == "" || b.State.Allows(fsm.KindHoldBots) {
-		return nil
-	}
-	err := fmt.Errorf("%w: nothing was restored. The bots would have to stay offline afterwards (%s), "+
-		"and the data format in use (rules version %d) doesn't support that",
-		errs.ErrRefused, why, b.State.Rules)
-	return errs.WithHint(err, "restore into a cluster that runs this botnode version without --hold-rules, "+
-		"or pass --hold=false to start the backup's bots immediately")
 }

@@ -13,13 +13,13 @@ import (
 )
 
 // note records a backup in the replicated state, for the status. It proposes nothing if the state has that backup or a
-// newer one on record, or can't record any yet.
+// newer one on record.
 func (k *Keeper) note(ctx context.Context, name string, place fsm.BackupPlace) error {
 	index, at, ok := backupfile.NamesOf(k.o.ClusterID()).Parse(name)
 	mark := fsm.BackupMark{Index: index, At: at.UnixMilli(), Place: place}
 	isNews := false
 	applied := k.o.State.View(func(s *fsm.State) {
-		isNews = s.Allows(fsm.KindNoteBackup) && s.BackupFacts().Noting(mark) != s.BackupFacts()
+		isNews = s.BackupFacts().Noting(mark) != s.BackupFacts()
 	})
 	if !ok || index > applied { // with too high an index, no real backup would count as newer
 		return fmt.Errorf("%w: %q is not the file name of a backup of this cluster", errs.ErrBadRequest, name)

@@ -150,9 +150,7 @@ func (k *Keeper) prepare(b *Backup, o api.RestoreOptions) (*prepared, error) {
 			errs.ErrRefused, rules)
 		return nil, errs.WithHint(err, "use a backup from before the upgrade, or run `botnode upgrade finalize` first")
 	}
-	if err := k.decideHold(b, o.Hold); err != nil {
-		return nil, err
-	}
+	k.decideHold(b, o.Hold)
 	if err := k.checkTokens(b.State, removed); err != nil {
 		return nil, err
 	}

@@ -22,10 +22,10 @@ var _ rest.Memory = memory{}
 // rememberAgain is the pause before a proposal with an unknown outcome is repeated.
 const rememberAgain = 50 * time.Millisecond
 
-// view calls f with the bot's state, unless the rules in force are too old to keep answers.
+// view calls f with the bot's state, if the state has the bot.
 func (m memory) view(f func(*fsm.Bot)) {
 	m.bots.o.State.View(func(s *fsm.State) {
-		if b := s.Bot(m.bot); b != nil && s.Allows(fsm.KindRememberAnswers) {
+		if b := s.Bot(m.bot); b != nil {
 			f(b)
 		}
 	})

@@ -54,13 +54,6 @@ func removal(s *fsm.State, bot string) (*fsm.RemoveBot, error) {
 		return nil, nil
 	case b == nil:
 		return nil, errs.WithHint(fmt.Errorf("%w: %s", errs.ErrUnknownBot, bot), "`botnode status` shows the bots")
-	case !s.Allows(fsm.KindRemoveBot):
-		// An older node would stop at the command.
-		return nil, errs.WithHint(
-			fmt.Errorf("%w: removing a bot needs a newer data format (rules version 7), "+
-				"but the cluster is at version %d",
-				errs.ErrRefused, s.Rules),
-			"upgrade all nodes; if you used --hold-rules, run `botnode upgrade finalize` (docs/upgrade.md)")
 	}
 	return &fsm.RemoveBot{Bot: bot, Rev: b.ConfigRev}, nil
 }

@@ -171,7 +171,7 @@ func (a *Bots) reportLack(ctx context.Context) {
 	isLacking := slices.ContainsFunc(a.all, func(b *Bot) bool { return b.way.isLacking.Load() })
 	isNews := false
 	a.o.State.View(func(s *fsm.State) {
-		isNews = s.Allows(fsm.KindReportDiscord) && s.LacksDiscord(a.o.Self) != isLacking
+		isNews = s.LacksDiscord(a.o.Self) != isLacking
 	})
 	if !isNews {
 		return

@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -58,7 +57,7 @@ func (m *Member) admit(ctx context.Context, req peers.Request) (peers.Answer, er
 	}
 	rules := uint64(0)
 	m.o.State.View(func(s *fsm.State) { rules = s.Rules })
-	if joinerRules(req) < rules {
+	if req.Rules < rules {
 		return refuseOlder(req, rules), nil
 	}
 	if req.Prepare {
@@ -128,19 +127,12 @@ func refuseTaken(id, owner string) peers.Answer {
 	}
 }
 
-// assumedRules are the rules assumed for a joiner that reports none. Only early versions report none,
-// and all of them know these rules.
-const assumedRules = 2
-
-// joinerRules returns the newest rules that a joiner knows.
-func joinerRules(req peers.Request) uint64 { return cmp.Or(req.Rules, assumedRules) }
-
 // refuseOlder refuses a joiner that doesn't know the rules in force, which are the version of the cluster's data
 // format. Such a joiner would stop at the first entry or snapshot that uses them, and still count for the quorum.
 func refuseOlder(req peers.Request, rules uint64) peers.Answer {
 	return peers.Answer{
 		Refused: fmt.Sprintf("node %s runs an older version than the cluster: "+
-			"its newest data format is rules version %d, but the cluster uses %d", req.ID, joinerRules(req), rules),
+			"its newest data format is rules version %d, but the cluster uses %d", req.ID, req.Rules, rules),
 		Hint: "start " + req.ID + " with the cluster's botnode version or a newer one " +
 			"(see `botnode node list`), and join again",
 	}

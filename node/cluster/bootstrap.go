@@ -1,7 +1,6 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,7 +9,6 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/operator/errs"
 )
@@ -24,8 +22,7 @@ func (m *Member) bootstrap() error {
 	if done {
 		return ErrLogMissing
 	}
-	rules := cmp.Or(m.o.HoldRules, fsm.KnownRules)
-	if err := errors.Join(m.pause.begin(), m.o.Keys.Found(id), m.o.Encrypt(rules)); err != nil {
+	if err := errors.Join(m.pause.begin(), m.o.Keys.Found(id), m.o.Encrypt()); err != nil {
 		return err
 	}
 	m.o.ClusterID.Set(id) // a sole voter leads at once, and writes the id into the log

@@ -36,7 +36,7 @@ type claim struct {
 type claimAnswer struct {
 	Cluster string `json:"cluster"`            // the claimed node's cluster, or ""
 	Paused  bool   `json:"founding,omitempty"` // that cluster is new and has run nothing yet
-	// NotJoining says that the process doesn't wait to be admitted anywhere. Older versions never say so.
+	// NotJoining says that the process doesn't wait to be admitted anywhere.
 	NotJoining bool `json:"not_joining,omitempty"`
 }
 

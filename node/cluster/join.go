@@ -12,6 +12,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/operator/problem"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node/peers"
 	"github.com/botnode/botnode/transport"
@@ -77,8 +78,8 @@ func (m *Member) Join(ctx context.Context, peer, token string, stage func(string
 	return result, nil
 }
 
-// requestAdmission first asks peer for the cluster's rules, which say how the log is stored. Then it asks to be
-// admitted.
+// requestAdmission first asks peer for the cluster's rules, which must not be too old for this node. Then it asks to
+// be admitted.
 //
 // The node adopts the cluster's id, and so accepts the cluster's log, only after its admission. Until then Raft's
 // configuration may still list the node as the voter that it was before it lost its disk.
@@ -97,7 +98,12 @@ func (m *Member) requestAdmission(ctx context.Context, peer string) (peers.Answe
 	if err != nil {
 		return a, err
 	}
-	if err := m.o.Encrypt(a.Rules); err != nil {
+	if a.Rules < fsm.OldestRules {
+		err := fmt.Errorf("%w: the cluster's data format is rules version %d, and this node needs at least %d",
+			errs.ErrRefused, a.Rules, fsm.OldestRules)
+		return a, errs.WithHint(err, problem.HintOldRules)
+	}
+	if err := m.o.Encrypt(); err != nil {
 		return a, err
 	}
 	req.Prepare = false

@@ -108,7 +108,7 @@ func (n *Nodes) keepLeader(ctx context.Context, leader consensus.Leader) error {
 	needsPin := false
 	n.o.State.View(func(s *fsm.State) {
 		worker, _ := s.FollowsWorker()
-		needsPin = s.Allows(fsm.KindPinLeader) && worker.ID != leader.ID
+		needsPin = worker.ID != leader.ID
 	})
 	if !needsPin {
 		return nil

@@ -58,9 +58,8 @@ type Options struct {
 	Bots      *bots.Bots
 	Log       *zap.Logger
 
-	// Encrypt is called with the cluster's rules before the first entry is written, since the rules say whether the log
-	// is stored encrypted. A leader of an older version reports no rules, which is passed as 0.
-	Encrypt func(rules uint64) error
+	// Encrypt is called before the node gets its first entry, so that its log is stored encrypted.
+	Encrypt func() error
 	// Open prepares the process for work, and reports whether the process may register. It is called once, when this
 	// node has caught up with the log.
 	Open func(context.Context) bool

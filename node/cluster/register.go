@@ -9,6 +9,7 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/operator/problem"
 )
 
 // A process registers by committing its handlers and then the command Up. Only a registered process gets shards.
@@ -67,6 +68,11 @@ func (m *Member) prepareToRegister(life context.Context) bool {
 	ctx, cancel := context.WithTimeout(life, registerTimeout)
 	defer cancel()
 	if err := m.o.State.Sync(ctx); err != nil || m.o.Bots.LacksToken() != "" || m.pause.active() {
+		return false
+	}
+	if m.o.State.Await(ctx, func(s *fsm.State) bool { return s.Rules >= fsm.OldestRules }) != nil {
+		m.o.Log.Warn("this node takes no work, because the cluster's data format (rules version) is too old for it",
+			zap.String("code", "rules_too_old"), zap.String("hint", problem.HintOldRules))
 		return false
 	}
 	if !m.opened && !m.o.Open(life) {

@@ -27,6 +27,10 @@ func (l *Leader) SetUp(ctx context.Context, term uint64) bool {
 		l.o.Log.Warn("failed to commit the cluster id; retrying", zap.String("code", "no_quorum"), zap.Error(err))
 		return false
 	}
+	if err := l.raiseOldRules(ctx); err != nil {
+		l.o.Log.Debug("the data format can't be raised yet; retrying", zap.Error(err))
+		return false
+	}
 	l.raiseRules(ctx)
 	if err := l.o.Keys.Establish(ctx); err != nil {
 		l.o.Log.Warn("failed to commit the cluster's CA certificate; retrying",
@@ -73,7 +77,7 @@ func (l *Leader) writeFirstEntry(ctx context.Context) error {
 // initialized reports whether the state has all that a bootstrap node writes and other nodes rely on: the
 // cluster's id, its rules, and the certificate authority.
 func (l *Leader) initialized() (ok bool) {
-	l.o.State.View(func(s *fsm.State) { ok = s.ClusterID != "" })
+	l.o.State.View(func(s *fsm.State) { ok = s.ClusterID != "" && s.Rules >= fsm.OldestRules })
 	if ok && l.o.Keys.Enabled() {
 		_, pending := l.o.Keys.Founding()
 		ok = !pending

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/operator/problem"
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node/peers"
 )
@@ -34,6 +36,60 @@ func HoldTags(rules uint64) map[string]string {
 		return nil
 	}
 	return map[string]string{holdTag: strconv.FormatUint(rules, 10)}
+}
+
+// raiseOldRules brings fsm.OldestRules into force if the data is from an older version. Holds and nodes that are down
+// don't prevent that, since this version can do nothing under older rules. It fails while an older node runs, which
+// would stop at the new rules.
+func (l *Leader) raiseOldRules(ctx context.Context) error {
+	var inForce, generation uint64
+	l.o.State.View(func(s *fsm.State) {
+		inForce = s.Rules
+		generation = s.Generation
+	})
+	if inForce >= fsm.OldestRules {
+		return nil
+	}
+	older, majorityIsNewer := l.findOlderNode()
+	if older != "" {
+		l.o.Log.Warn("a node runs a version of botnode that is too old to work with this one",
+			zap.String("code", "rules_too_old"), zap.String("older", older), zap.String("hint", problem.HintOldRules))
+		// The older nodes can keep the bots running, but only under a leader of their own.
+		return errors.Join(errOlderNode, l.o.Raft.TransferLeadership(ctx, older))
+	}
+	if !majorityIsNewer {
+		return errOlderNode
+	}
+	raise := fsm.EncodeBatch([][]byte{fsm.Encode(generation, &fsm.Rules{N: fsm.OldestRules})})
+	if _, _, err := l.o.Raft.Propose(raise).Wait(ctx); err != nil {
+		return err
+	}
+	l.o.Log.Info("upgraded the cluster's data format (rules version) to the oldest that this version supports",
+		zap.Uint64("rules", fsm.OldestRules), zap.Uint64("before", inForce))
+	return nil
+}
+
+var errOlderNode = errors.New("the other nodes may run an older version")
+
+// findOlderNode returns a running node that doesn't know fsm.OldestRules, or "". Gossip may not have found all nodes
+// yet, so it also reports whether a majority of the voters is seen to know those rules.
+func (l *Leader) findOlderNode() (older string, majorityIsNewer bool) {
+	var voters, newer int
+	for _, s := range l.o.Raft.Servers() {
+		m, isKnown := l.o.Gossip.Lookup(s.ID)
+		isRunning := isKnown && m.Status == membership.Alive
+		if isRunning && m.Rules < fsm.OldestRules {
+			return s.ID, false
+		}
+		if !s.Voter {
+			continue
+		}
+		voters++
+		if isRunning || s.ID == l.o.Self.ID {
+			newer++
+		}
+	}
+	return "", 2*newer > voters
 }
 
 // followRules raises the rules in force once every node knows newer ones, while
@@ -135,7 +191,7 @@ func (l *Leader) RulesLimit() uint64 {
 	for _, rules := range l.Holds() {
 		limit = min(limit, rules)
 	}
-	return limit
+	return max(limit, fsm.OldestRules)
 }
 
 // Finalize implements admin.Upgrades: it asks the leader, whichever node that is, to activate this version's rules.
@@ -149,7 +205,7 @@ func (l *Leader) Finalize(ctx context.Context) (api.Finalized, error) {
 	if out.Before == out.Rules {
 		return out, nil
 	}
-	// Check here first: a leader of an older version doesn't know the request, and couldn't say what is missing.
+	// Check here first: a leader of the previous version would finalize only its own rules.
 	if err := l.checkUpgraded(); err != nil {
 		return out, err
 	}

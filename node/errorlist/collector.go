@@ -5,7 +5,6 @@ package errorlist
 import (
 	"context"
 	"errors"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"sync"
@@ -183,30 +182,18 @@ func (c *Collector) propose(ctx context.Context, report *fsm.ReportErrors) (fsm.
 	return result, err
 }
 
-// take turns the pending errors into reports. Under rules that are too old for reports, the errors stay pending, and
-// serve as this node's own list.
+// take turns the pending errors into reports.
 func (c *Collector) take() {
-	var erased, rules uint64
-	var allowed bool
-	c.State.View(func(s *fsm.State) {
-		erased = s.ErasedBy(c.Node)
-		rules = s.Rules
-		allowed = s.Allows(fsm.KindReportErrors)
-	})
+	var erased uint64
+	c.State.View(func(s *fsm.State) { erased = s.ErasedBy(c.Node) })
 	before := erased
 	if c.erased != nil {
 		before = *c.erased
 	}
 	c.erased = &erased
-	if !allowed {
-		return
-	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for bot, list := range c.pending {
-		if rules < fsm.RulesCanaryEvidence {
-			list = list.WithoutReleaseUsers()
-		}
 		c.unsent = append(c.unsent, &fsm.ReportErrors{Bot: bot, ID: rand.Uint64(), Erased: before, Groups: list})
 	}
 	c.pending = nil
@@ -232,17 +219,11 @@ func (c *Collector) Expire(before time.Time) {
 
 // lists returns the lists by bot, and the state's generation.
 func (c *Collector) lists() (lists map[string]fsm.ErrorList, generation uint64) {
-	c.mu.Lock()
-	own := maps.Clone(c.pending)
-	c.mu.Unlock()
 	lists = make(map[string]fsm.ErrorList)
 	c.State.View(func(s *fsm.State) {
 		generation = s.Generation
 		for _, bot := range s.BotNames() {
-			lists[bot] = own[bot]
-			if s.Allows(fsm.KindReportErrors) {
-				lists[bot] = s.Bot(bot).Errors()
-			}
+			lists[bot] = s.Bot(bot).Errors()
 		}
 	})
 	return lists, generation

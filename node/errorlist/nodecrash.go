@@ -22,15 +22,7 @@ func (c *Collector) ReportNodeCrash(ctx context.Context, bot, output string, at 
 	g := nodeCrashGroup(bot, output, at)
 	g.Nodes = []string{c.Node} // no version, since the process may have had another
 	report := &fsm.ReportErrors{Bot: bot, ID: rand.Uint64(), Groups: fsm.ErrorList{}.With(g)}
-	var allowed bool
-	c.State.View(func(s *fsm.State) {
-		report.Erased = s.ErasedBy(c.Node)
-		allowed = s.Allows(fsm.KindReportErrors)
-	})
-	if !allowed {
-		c.add(bot, g)
-		return nil
-	}
+	c.State.View(func(s *fsm.State) { report.Erased = s.ErasedBy(c.Node) })
 	for {
 		if _, err := c.propose(ctx, report); err == nil {
 			return nil

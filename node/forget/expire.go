@@ -56,7 +56,7 @@ func (e *Eraser) Expire(ctx context.Context) {
 	var names []string
 	e.State.View(func(s *fsm.State) {
 		// A cluster whose bots are held is being inspected, and keeps its data.
-		if s.Allows(fsm.KindExpireEvents) && s.BotsHeld == "" {
+		if s.BotsHeld == "" {
 			names = s.BotNames()
 		}
 	})

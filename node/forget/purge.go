@@ -19,9 +19,6 @@ const PurgedFile = "purged"
 
 // purgeInterval returns how often the log is to be purged: once in the shortest period of any bot.
 func (e *Eraser) purgeInterval(s *fsm.State) (every time.Duration, bounded bool) {
-	if !s.Allows(fsm.KindExpireEvents) {
-		return 0, false
-	}
 	for _, name := range s.BotNames() {
 		p, ok := period(s.Bot(name), e.InBackups)
 		if !ok {

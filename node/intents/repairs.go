@@ -38,7 +38,7 @@ func (f *Follower) cachesPresences() (isOn bool) {
 func (f *Follower) renewForPresences(ctx context.Context) error {
 	_, err := f.State.Change(ctx, func(s *fsm.State) (fsm.Command, error) {
 		b := s.Bot(f.Bot)
-		if b == nil || b.Next != 0 || !s.Allows(fsm.KindRepair) {
+		if b == nil || b.Next != 0 {
 			return nil, errUnchanged
 		}
 		cmd := &fsm.Succession{Bot: f.Bot, Rev: b.SuccessionRev, Total: b.Layout, On: true}

@@ -124,9 +124,9 @@ func (l *Logs) ask(
 	})
 	for _, r := range replies {
 		if r.Err == nil && r.Logs != nil {
-			answers = append(answers, nodeAnswer{r.Node, cutAfter(*r.Logs, q.Until)})
+			answers = append(answers, nodeAnswer{r.Node, *r.Logs})
 		}
-		if why := cmp.Or(whyMissing(&r), whatIsIgnored(&q, r.Logs)); why != "" {
+		if why := whyMissing(&r); why != "" {
 			missing = append(missing, api.MissingLogs{Node: r.Node, Message: fmt.Sprintf("node %s %s", r.Node, why)})
 		}
 	}
@@ -138,8 +138,6 @@ func whyMissing(r *peers.Reply) string {
 	switch {
 	case errors.Is(r.Err, peers.ErrDown):
 		return "is down, so its lines are missing"
-	case peers.UnknownKind(r.Err):
-		return "runs an earlier version, which keeps no output: see its own log, or upgrade it"
 	case r.Err != nil || r.Logs == nil:
 		return "doesn't answer, so its lines are missing"
 	case r.Logs.Off:
@@ -150,34 +148,6 @@ func whyMissing(r *peers.Reply) string {
 		return "can't read some of its lines: check its disk"
 	}
 	return ""
-}
-
-// whatIsIgnored ends a sentence about a node of an earlier version, if cutAfter can't make up for what it ignores.
-func whatIsIgnored(q *botlog.Query, res *botlog.Result) string {
-	switch {
-	case res == nil || res.KnowsUntil:
-		return ""
-	case q.Until != 0 && slices.ContainsFunc(res.Times, func(at int64) bool { return at > q.Until }):
-		return "runs an earlier version, so these may not be the last lines before --until: " +
-			"add --since, or upgrade it"
-	case q.HasContext():
-		return "runs an earlier version, so its matches have no context: upgrade it"
-	}
-	return ""
-}
-
-// cutAfter applies Query.Until to a result, since a node of an earlier version doesn't.
-func cutAfter(res botlog.Result, until int64) botlog.Result {
-	if until == 0 {
-		return res
-	}
-	res.Lines = slices.DeleteFunc(slices.Clone(res.Lines), func(l botlog.Line) bool { return l.At > until })
-	res.Times = slices.DeleteFunc(slices.Clone(res.Times), func(at int64) bool { return at > until })
-	if res.Through >= until {
-		res.Through = until
-		res.More = false
-	}
-	return res
 }
 
 // dropped lists what the nodes say of lines that they don't have.

@@ -66,22 +66,6 @@ func TestASlowClockLosesNoLine(t *testing.T) {
 	}
 }
 
-func TestAnEarlierVersionIgnoresUntilAndContext(t *testing.T) {
-	t.Parallel()
-	older := answerOf("joe", []int64{1, 2, 3, 4}, newCursor(0), 3).Result
-	if got := cutAfter(older, 2); len(got.Lines) != 2 || got.More || got.Through != 2 {
-		t.Errorf("got %+v", got)
-	}
-	older.Times = []int64{3, 4}
-	for want, q := range map[string]botlog.Query{
-		"no context": {Grep: "x", LinesAfter: 1}, "add --since": {Until: 3, Last: 2}, "": {Until: 4, Last: 2},
-	} {
-		if got := whatIsIgnored(&q, &older); !strings.Contains(got, want) || (got == "") != (want == "") {
-			t.Errorf("got %q, want %q", got, want)
-		}
-	}
-}
-
 func TestInvalidCursors(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{"?", "e30", "bnVsbA", newCursor(1).String()[1:]} {

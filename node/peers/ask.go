@@ -30,7 +30,7 @@ type Request struct {
 	Forwarded   bool   `json:"forwarded,omitempty"`
 	Prepare     bool   `json:"prepare,omitempty"` // join: decide and name the rules, but don't admit yet
 	Index       uint64 `json:"index,omitempty"`   // hash: the hash point
-	Rules       uint64 `json:"rules,omitempty"`   // join: the newest rules that the joiner knows; 0 from early versions
+	Rules       uint64 `json:"rules,omitempty"`   // join: the newest rules that the joiner knows
 	Seconds     int    `json:"seconds,omitempty"` // debug: duration of the CPU profile
 
 	After *status.Cursor `json:"after,omitempty"` // watch, ledger: return what came after this cursor

@@ -67,9 +67,7 @@ func (p *Peers) call(ctx context.Context, addr string, m transport.Method, msg [
 	if code == codeUnknownOutcome {
 		return nil, fmt.Errorf("%w: node %s, asked through node %s", transport.ErrUnknownOutcome, id, leader)
 	}
-	// The leader of an earlier version doesn't know the method.
-	hadNoEffect := code == codeNotForwarded || code == transport.CodeUnknownMethod ||
-		errors.Is(err, transport.ErrUnreachable)
+	hadNoEffect := code == codeNotForwarded || errors.Is(err, transport.ErrUnreachable)
 	if !hadNoEffect {
 		return answer, err
 	}

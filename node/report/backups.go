@@ -99,8 +99,6 @@ func (c *Catalog) askNodes(ctx context.Context) (list api.BackupList, thinned []
 		list.Backups = append(list.Backups, r.Backups...)
 		var missing api.UnlistedPlace
 		switch {
-		case peers.UnknownKind(r.Err):
-			missing = api.UnlistedPlace{Place: backup.PlaceNode + r.Node, Why: "it runs an earlier version of botnode"}
 		case r.Err != nil:
 			missing = api.UnlistedPlace{Place: backup.PlaceNode + r.Node, Why: r.Err.Error()}
 		case r.Bucket != "" && r.Bucket != c.bucket():

@@ -61,12 +61,8 @@ func (c *HashChecker) Run(ctx context.Context) {
 	pause.Every(ctx, c.Interval, func(time.Time) {
 		point := c.Machine.NewestHash()
 		var agreed fsm.HashPoint
-		allowed := false
-		c.State.View(func(s *fsm.State) {
-			agreed = s.Agreed()
-			allowed = s.Allows(fsm.KindStateHash)
-		})
-		if allowed && point.Index > agreed.Index {
+		c.State.View(func(s *fsm.State) { agreed = s.Agreed() })
+		if point.Index > agreed.Index {
 			c.agree(ctx, point.Index)
 		}
 	})

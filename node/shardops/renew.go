@@ -77,11 +77,9 @@ func (o *Ops) awaitSession(ctx context.Context, bot string, key fsm.ShardKey, se
 // compared with the current session for some seconds.
 const successionTimeout = 40 * time.Second
 
-// canOverlap reports whether a shard's session can continue until a new one takes over: the shard is
-// connected, and the rules in force allow successions.
-func (o *Ops) canOverlap(ctx context.Context, bot string, key fsm.ShardKey) (yes bool) {
-	o.State.View(func(s *fsm.State) { yes = s.Allows(fsm.KindSuccession) })
-	return yes && o.shardNow(ctx, bot, key).State == "ready"
+// canOverlap reports whether a shard's session can continue until a new one takes over, which needs it to be connected.
+func (o *Ops) canOverlap(ctx context.Context, bot string, key fsm.ShardKey) bool {
+	return o.shardNow(ctx, bot, key).State == "ready"
 }
 
 // succeedSession announces a successor for a shard's session, and returns the shard's session count. If

@@ -47,8 +47,6 @@ func (o *Ops) reshardPlan(bot string, req api.ReshardRequest) (out api.Reshard, 
 		}
 		out = growthOf(b, req.To)
 		switch {
-		case !s.Allows(fsm.KindSuccession):
-			refused("upgrade the other nodes", "not all nodes support resharding")
 		case req.Abort && b.Next == 0:
 			refused("", "bot %s is not resharding", bot)
 		case req.Abort:

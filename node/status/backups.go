@@ -10,11 +10,11 @@ import (
 	"github.com/botnode/botnode/internal/storage/backupfile"
 )
 
-// Backups returns the times of the newest backups. The nodes' reports are for the rules under which the state has none.
+// Backups returns the times of the newest backups. The nodes' reports are for a state that has none on record.
 func Backups(s *fsm.State, reports map[string]Report) *api.BackupStatus {
 	facts := s.BackupFacts()
 	out := &api.BackupStatus{
-		NewestMS: facts.Newest.At, OffMachinesMS: facts.OffMachines.At, Unrecorded: !s.Allows(fsm.KindNoteBackup),
+		NewestMS: facts.Newest.At, OffMachinesMS: facts.OffMachines.At,
 	}
 	switch facts.OffMachines.Place {
 	case fsm.BackupInS3:

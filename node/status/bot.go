@@ -130,10 +130,8 @@ func ownersOf(reports map[string]Report, bot string) owners {
 }
 
 func (o owners) of(owner string, k fsm.ShardKey) (ShardReport, bool) {
-	for _, layout := range []uint32{k.Layout, 0} { // older versions report no layout
-		if s := o[owned{owner, fsm.ShardKey{Layout: layout, Index: k.Index}}]; s != nil {
-			return *s, true
-		}
+	if s := o[owned{owner, k}]; s != nil {
+		return *s, true
 	}
 	return ShardReport{}, false
 }

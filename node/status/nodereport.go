@@ -31,20 +31,20 @@ type Report struct {
 	Clients     int            `json:"clients,omitempty"`
 	Backup      *backup.Report `json:"backup,omitempty"`
 	Disk        *disk.Space    `json:"disk,omitempty"`
-	// Stopping means that the node has been told to stop. Older versions don't say.
+	// Stopping means that the node has been told to stop.
 	Stopping bool `json:"stopping,omitempty"`
 	// SlowWriteMS is how long a write to the node's log takes, while its disk is slow or hangs.
 	SlowWriteMS int64 `json:"slow_write_ms,omitempty"`
 	// ClusterName is the node's --cluster-name.
 	ClusterName string `json:"cluster_name,omitempty"`
-	// Bots names the bots in the node's settings. Older versions don't say.
+	// Bots names the bots in the node's settings.
 	Bots []string `json:"bots,omitempty"`
-	// RESTPerSOf is RESTPerS by bot; nil from older versions.
+	// RESTPerSOf is RESTPerS by bot.
 	RESTPerSOf map[string]float64 `json:"rest_per_s_of,omitempty"`
 	// Followers is what a leader knows of the other nodes, by id.
 	Followers map[string]Follower `json:"followers,omitempty"`
 	// Links says by id whether the node has a link to another node. It lacks those links that have changed within
-	// LinkSettles, and is nil from older versions.
+	// LinkSettles.
 	Links map[string]bool `json:"links,omitempty"`
 	// Copies is nil from older versions.
 	Copies CopyUsage `json:"copies,omitempty"`
@@ -58,9 +58,9 @@ type Report struct {
 	Problems []api.Problem `json:"problems,omitempty"`
 	// Waiting has the deferred interactions that run at this node, and whose answers are overdue.
 	Waiting Waiting `json:"waiting,omitempty"`
-	// Readiness says by bot what would keep the node from running it; nil from older versions.
+	// Readiness says by bot what would keep the node from running it.
 	Readiness map[string]Readiness `json:"readiness,omitempty"`
-	// Flags are those of the node, and of the supervisors that are connected to it; nil from older versions.
+	// Flags are those of the node, and of the supervisors that are connected to it.
 	Flags []Flags `json:"flags,omitempty"`
 }
 

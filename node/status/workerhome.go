@@ -28,7 +28,7 @@ func describeHome(s *fsm.State, b *fsm.Bot, active *fsm.Copy, now time.Time) api
 			home.Need = cmp.Or(home.Need, protocol.NeedOfHome(b, id))
 		}
 	}
-	home.Failback = b.Config.Failback && s.Allows(fsm.KindReturnWorker) || home.Need != "" && s.ReturnsIfNeeded(b)
+	home.Failback = b.Config.Failback || home.Need != "" && s.ReturnsIfNeeded(b)
 	if home.Failback {
 		home.ReturnWaitMS = protocol.LongestReturnWait(b, now).Milliseconds()
 	}

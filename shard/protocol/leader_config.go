@@ -8,8 +8,7 @@ import (
 
 // planSessions rolls out a change of intents. Discord accepts intents only in IDENTIFY, so every session that began
 // with other intents gets a successor: a second session, which takes over from it. That happens one shard at a time, so
-// if Discord rejects the new intents, only one shard has asked for them. While a node of an older version is in the
-// cluster, there are no successors, and a session is ended before the next one begins.
+// if Discord rejects the new intents, only one shard has asked for them.
 func (l *Leader) planSessions(now Time, s *fsm.State, b *fsm.Bot, live map[string]liveNode) {
 	// Nothing is rolled out while the bot is getting more shards (b.Next), or while its backlog of events is large.
 	if b.Next != 0 || l.backlogAbove(s, b, resumeBelow) {
@@ -34,27 +33,9 @@ func (l *Leader) planSessions(now Time, s *fsm.State, b *fsm.Bot, live map[strin
 			next = sh
 		}
 	}
-	if next.SID != "" && s.Allows(fsm.KindSuccession) {
+	if next.SID != "" {
 		l.propose(now, s, fmt.Sprintf("succession %s %d", b.Name, b.SuccessionRev), &fsm.Succession{
 			Bot: b.Name, Rev: b.SuccessionRev, Total: b.Layout, Shards: []uint32{next.Key.Index}, On: true,
 		})
-		return
 	}
-	// The cluster's rules have no successors, so end the session.
-	if next.SID != "" && l.mayIdentify(now, b, next.Key) {
-		l.propose(now, s, proposalKey("reidentify", b, next)+" "+next.SID, &fsm.Reidentify{
-			Bot: b.Name, Shard: next.Key, Epoch: next.Epoch, SID: next.SID,
-		})
-	}
-}
-
-// mayIdentify reports whether a shard would get a permit at once if it asked now. A session is ended on purpose only
-// then, so that its replacement needn't wait.
-func (l *Leader) mayIdentify(now Time, b *fsm.Bot, k fsm.ShardKey) bool {
-	key := IdentifyKey(b, k)
-	ks := l.key(permitKey{b.Name, key})
-	if !l.keyFree(now, b, key) || len(ks.asks) > 0 || now < l.backoff(b.Name).retryAt {
-		return false
-	}
-	return l.withinBudget(now, b)
 }

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 )
 
@@ -241,7 +240,7 @@ func (l *Leader) adoptLeftEntries(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Sha
 			return false
 		}
 		late := slices.IndexFunc(others, func(ref fsm.NodeRef) bool {
-			return now >= m.since+l.drainTime(s, &sh, live[ref.ID])
+			return now >= m.since+l.drainTime(&sh)
 		})
 		if m.phase != draining || late < 0 {
 			return false
@@ -274,22 +273,9 @@ func goneRunner(sh *fsm.Shard, live map[string]liveNode) (fsm.NodeRef, bool) {
 // drainTime returns how long an earlier owner may go on running a shard's entries. After a failover that is
 // Timing.Drain. After any other move it is the lifetime of a deferred interaction. That does no harm: the earlier owner
 // still reaches Discord, and passes the entries that only wait to the new owner (fsm.Yield).
-//
-// A cluster with older rules has no Yield. There, the earlier owner gets the longer time only if it is running an
-// interaction, and isn't draining or shutting down.
-func (l *Leader) drainTime(s *fsm.State, sh *fsm.Shard, runner liveNode) time.Duration {
+func (l *Leader) drainTime(sh *fsm.Shard) time.Duration {
 	if sh.Why == fsm.WhyFailover {
 		return l.Timing.Drain
 	}
-	long := max(l.Timing.Drain, fsm.InteractionLife*time.Millisecond)
-	if s.Allows(fsm.KindYield) {
-		return long
-	}
-	notItsInteraction := func(e *fsm.Entry) bool {
-		return e.Runner != runner.ref || e.Type != discord.EventInteractionCreate
-	}
-	if runner.target && sh.OldestBut(notItsInteraction) != nil {
-		return long
-	}
-	return l.Timing.Drain
+	return max(l.Timing.Drain, fsm.InteractionLife*time.Millisecond)
 }

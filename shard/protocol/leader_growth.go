@@ -38,7 +38,7 @@ func (l *Leader) planGrowth(now Time, s *fsm.State, b *fsm.Bot) {
 		return
 	}
 	// A new leader waits for one interval before its first check.
-	if now < max(g.next, l.Established+l.Timing.Grow) || !s.Allows(fsm.KindSuccession) {
+	if now < max(g.next, l.Established+l.Timing.Grow) {
 		return
 	}
 	g.next = now + l.Timing.Grow

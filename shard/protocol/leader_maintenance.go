@@ -48,7 +48,7 @@ func (l *Leader) planCopies(now Time, s *fsm.State, b *fsm.Bot, live map[string]
 			if !isReplaceable && cp.State == fsm.CopyActive {
 				continue
 			}
-			if isWorthAWait(b, &c, cp, live) && l.mayComeBack(now, s, b, cp.Node) {
+			if isWorthAWait(b, &c, cp, live) && l.mayComeBack(now, b, cp.Node) {
 				continue
 			}
 			if fsm.IsOfWorker(name) && cp.State != fsm.CopyOffered && l.mayBeStarved(cp.Node, now) {
@@ -56,10 +56,8 @@ func (l *Leader) planCopies(now Time, s *fsm.State, b *fsm.Bot, live map[string]
 			}
 			l.propose(now, s, fmt.Sprintf("copy %d", cp.ID), &fsm.UpdateCopy{
 				ConsumerRef: fsm.ConsumerRef{Bot: b.Name, Consumer: name}, ID: cp.ID, State: fsm.CopyGone,
-				Why: "the worker's node stopped responding",
-				Ending: fsm.Ending{
-					Blameless: s.Rules >= fsm.RulesInterruptions, IsLost: s.Rules >= fsm.RulesLostCopies,
-				},
+				Why:    "the worker's node stopped responding",
+				Ending: fsm.Ending{Blameless: true, IsLost: true},
 			})
 		}
 	}
@@ -73,7 +71,7 @@ func (l *Leader) planExecs(now Time, s *fsm.State, b *fsm.Bot, live map[string]l
 		if isLive(live, e.Node) || now <= l.unheardAfter(e.Node) || s.MayMoveExec(b, e) {
 			continue
 		}
-		if l.mayComeBack(now, s, b, e.Node) {
+		if l.mayComeBack(now, b, e.Node) {
 			continue
 		}
 		l.propose(now, s, fmt.Sprintf("exec %d", e.ID), &fsm.EndExec{

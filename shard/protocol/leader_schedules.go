@@ -55,7 +55,7 @@ func (s Schedule) Ahead(b *fsm.Bot, wall time.Time) bool {
 
 // Rewind lets a schedule that is ahead go on from now. The caller must be sure of the time.
 func (l *Leader) Rewind(now Time, wall time.Time, s *fsm.State, b *fsm.Bot, sched Schedule) {
-	if s.Allows(fsm.KindRewind) && sched.Ahead(b, wall) {
+	if sched.Ahead(b, wall) {
 		last, _ := b.LastTick(sched.Name)
 		cmd := &fsm.Rewind{Bot: b.Name, Name: sched.Name, From: last, To: wall.UnixMilli()}
 		l.propose(now, s, "rewind "+b.Name+"/"+sched.Name, cmd)

@@ -12,10 +12,7 @@ import (
 // worker away. The process is paused meanwhile, and goes on if its node comes back in time.
 
 // mayComeBack reports whether a node that doesn't answer is still given time to go on with a bot's worker.
-func (l *Leader) mayComeBack(now Time, s *fsm.State, b *fsm.Bot, ref fsm.NodeRef) bool {
-	if s.Rules < fsm.RulesWorkerWait { // the setting couldn't turn the wait off
-		return false
-	}
+func (l *Leader) mayComeBack(now Time, b *fsm.Bot, ref fsm.NodeRef) bool {
 	lastContact := l.answeredAt[ref]
 	if quiet, isQuiet := l.quiet[ref]; isQuiet { // the later answers were of no use to it
 		lastContact = min(lastContact, quiet.since)

@@ -37,22 +37,17 @@ func (b *leaderBench) timeUntil(limit time.Duration, holds func(*fsm.Bot) bool, 
 func TestHowLongASilentNodeKeepsItsWorker(t *testing.T) {
 	const soon, later = 1400 * time.Millisecond, 4200 * time.Millisecond
 	for name, tc := range map[string]struct {
-		holdsRules, isRemote, isStarting, keepsAsking bool
-		want                                          time.Duration
+		isRemote, isStarting, keepsAsking bool
+		want                              time.Duration
 	}{
 		"it serves":                      {want: later},
-		"the rules of 0.4 are held":      {holdsRules: true, want: soon},
 		"it is of `botnode run`":         {isRemote: true, want: soon},
 		"it is starting":                 {isStarting: true, want: soon},
 		"its node asks, and isn't fresh": {keepsAsking: true, want: 4600 * time.Millisecond},
 	} {
 		b := newLeaderBench(t, 1, "joe", "mike")
 		joe, mike := b.nodes[0], b.nodes[1]
-		rules := uint64(fsm.KnownRules)
-		if tc.holdsRules {
-			rules = fsm.RulesWorkerWait - 1
-		}
-		b.apply(&fsm.Rules{N: rules})
+		b.apply(&fsm.Rules{N: fsm.KnownRules})
 		b.configure(`{"placement":"prefer:mike"}`) // so joe has no shard
 		b.settle()
 		if !tc.isRemote {

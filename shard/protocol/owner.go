@@ -42,11 +42,6 @@ type View struct {
 	AwaitsResume bool
 	// MovesAreRefused says that a planned move was undone, and that no session has changed its node since.
 	MovesAreRefused bool
-	// NoSuccessors says that the cluster's rules are too old for successors. The leader then ends a session that lacks
-	// a configured intent.
-	NoSuccessors bool
-	// Repairs says that the cluster's rules let a successor's guilds repair the cache.
-	Repairs bool
 	// AwaitsRepair says that the session has taken over, and hasn't repaired the cache yet.
 	AwaitsRepair bool
 	// Delay is how long an event may wait for others, in whole milliseconds; 0 for not at all.
@@ -108,12 +103,10 @@ type Owner struct {
 	Timing Timing
 	// Rand returns a number in [0,1), for jitter.
 	Rand func() float64
-	// Cached returns a frozen copy of the bot's cache, as this node has applied it. It is called only if View.Repairs
-	// is set.
+	// Cached returns a frozen copy of the bot's cache, as this node has applied it.
 	Cached func() *cache.Cache
 	// TakeRepairTurn reports whether this shard may begin a successor that repairs the cache. A repair has the shard's
 	// guilds in memory twice, so a bot's shards on one node take turns. The turn lasts while NeedsRepairTurn says so.
-	// It is called only if View.Repairs is set.
 	TakeRepairTurn func() bool
 
 	view          View

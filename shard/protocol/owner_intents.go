@@ -27,7 +27,7 @@ func (o *Owner) withholdIntents(in Closed, c *conn) bool {
 		asked = o.view.Begun
 	}
 	asked &= uint64(discord.IntentsPrivileged)
-	if !in.Disallowed || asked == 0 || o.view.Sessions == 0 || o.view.NoSuccessors {
+	if !in.Disallowed || asked == 0 || o.view.Sessions == 0 {
 		return false
 	}
 	refused := asked & uint64(in.Denied)

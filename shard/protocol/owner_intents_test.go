@@ -33,18 +33,6 @@ func TestOwnerDoesWithoutRefusedIntents(t *testing.T) {
 	}
 }
 
-// TestOldRulesLeaveTheBotRefused: the leader would end each session that lacks an intent, and ask for a new one.
-func TestOldRulesLeaveTheBotRefused(t *testing.T) {
-	const asked = uint64(discord.IntentsDefault | discord.IntentMessageContent)
-	b := newOwnerBench(t)
-	b.o.view = View{Intents: asked, Sessions: 1, NoSuccessors: true}
-	b.o.conn = conn{id: 1, phase: Identifying, bound: true, intents: asked}
-	Closed{Conn: 1, Verdict: discord.VerdictFatal, Disallowed: true}.step(b.o, b.now)
-	if !b.o.Stopped() {
-		t.Error("the owner tries again")
-	}
-}
-
 // TestBotGrowsWithoutARefusedIntent: a successor of the same shard is how the intent comes back, so it asks for all.
 func TestBotGrowsWithoutARefusedIntent(t *testing.T) {
 	const all = uint64(discord.IntentsDefault | discord.IntentMessageContent)

@@ -42,7 +42,7 @@ type repair struct {
 }
 
 // repairsCache reports whether a successor for that shard repairs the cache.
-func (o *Owner) repairsCache(to fsm.ShardKey) bool { return o.view.Repairs && to == o.Shard }
+func (o *Owner) repairsCache(to fsm.ShardKey) bool { return to == o.Shard }
 
 // NeedsRepairTurn reports whether the owner has a fresh cache, or a successor that is going to fill one.
 func (o *Owner) NeedsRepairTurn() bool {

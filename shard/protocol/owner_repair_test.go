@@ -21,7 +21,6 @@ func repairingBench(t *testing.T, owes uint64) (b *ownerBench, did string) {
 	b = identifyingBench(t)
 	b.o.Cached = cached.Freeze
 	b.o.TakeRepairTurn = func() bool { return true }
-	b.apply(func(v *View) { v.Repairs = true })
 	b.step(ReadyRead{Conn: b.next(), SID: "new", URL: "wss://new", S: 1, Raw: []byte(`{"guilds":[{"id":"7"}]}`)})
 	b.apply(func(v *View) { v.HasPermit = false })
 	b.greet(2, guild("fresh"))
@@ -66,7 +65,7 @@ func TestSuccessorWaitsForItsTurn(t *testing.T) {
 	b.live()
 	isFree := false
 	b.o.TakeRepairTurn = func() bool { return isFree }
-	b.want(b.apply(func(v *View) { v.Repairs, v.Successor = true, ownerShard }), "")
+	b.want(b.apply(func(v *View) { v.Successor = ownerShard }), "")
 	b.want(b.read(11), "Events(10..11)")
 	isFree = true
 	b.want(b.step(Tick{}), "Dial()")

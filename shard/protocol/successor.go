@@ -305,7 +305,7 @@ func (o *Owner) proposeSucceed(now Time) {
 	n.proposed = true
 	// A new shard's session is another Owner's, which can't have the guilds. If they show more than the old session's
 	// did, that shard gets a succession of its own.
-	showsMore := o.view.Repairs && n.intents&^n.oldIntents != 0
+	showsMore := n.intents&^n.oldIntents != 0
 	o.inflight = o.propose(&fsm.Succeed{
 		Bot: o.Bot, Shard: o.Shard, To: n.to, Epoch: o.view.Epoch, After: o.view.Sessions, C: o.committed(),
 		SID: n.sid, URL: n.url, S: cut.From, Intents: n.intents, At: n.lastEventAt,

@@ -42,8 +42,8 @@ func stateGuards() []guard {
 		{
 			name: "rules/older-joiner", protects: "No node becomes a member that would stop at the rules in force.",
 			file: "node/cluster/admit.go",
-			cut:  "if joinerRules(req) < rules {\n\t\treturn refuseOlder(req, rules), nil",
-			with: "if joinerRules(req) < 1 {\n\t\treturn refuseOlder(req, rules), nil",
+			cut:  "if req.Rules < rules {\n\t\treturn refuseOlder(req, rules), nil",
+			with: "if req.Rules < 1 {\n\t\treturn refuseOlder(req, rules), nil",
 			test: "TestOlderJoinerIsRefused",
 		},
 		{

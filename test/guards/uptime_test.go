@@ -27,7 +27,7 @@ func uptimeGuards() []guard {
 		{
 			name: "uptime/stall", protects: "A node that is silent for a moment keeps its worker.",
 			file: "shard/protocol/leader_maintenance.go",
-			cut:  "&& l.mayComeBack(now, s, b, cp.Node) {",
+			cut:  "&& l.mayComeBack(now, b, cp.Node) {",
 			with: "&& false {",
 			test: "TestHowLongASilentNodeKeepsItsWorker",
 		},

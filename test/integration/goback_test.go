@@ -15,12 +15,6 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-// The release that needs held rules to be gone back to, and its rules.
-const (
-	heldRelease = "9f61f41f"
-	heldRules   = 6
-)
-
 // release is a released commit, and the newest rules that it knows.
 type release struct {
 	commit string
@@ -30,11 +24,11 @@ type release struct {
 // lastRelease is the newest release. Its rules may still be those of the present program.
 var lastRelease = release{testproc.LastRelease, 12}
 
-// The releases that have `botnode deploy`, and all to which a cluster can go back.
-var (
-	releasesWithDeploys = []release{{"b21134f0", 8}, {"fdcbf547", 9}, {"ed567a7f", 10}, {"e190fe84", 11}, lastRelease}
-	releasesToGoBackTo  = append([]release{{heldRelease, heldRules}, {"b27c8bef", 7}}, releasesWithDeploys...)
-)
+// releaseBeforeLast is the newest release that can't run beside the present program.
+var releaseBeforeLast = release{"e190fe84", 11}
+
+// releasesWithDeploys are those that have `botnode deploy`.
+var releasesWithDeploys = []release{{"b21134f0", 8}, {"fdcbf547", 9}, {"ed567a7f", 10}, releaseBeforeLast, lastRelease}
 
 // eachRelease runs a test with the program of each release, in parallel.
 func eachRelease(t *testing.T, releases []release, test func(t *testing.T, old string, rules uint64)) {
@@ -84,15 +78,12 @@ func (c *cluster) waitSnapshots() {
 	}
 }
 
-// TestGoBackWhileRulesAreHeld upgrades a cluster of a release under load, has the present program
-// write all that it stores, and goes back under load. No ping is lost or doubled, the two programs agree on
+// TestGoBackWhileRulesAreHeld upgrades a cluster of the last release under load, has the present program write
+// all that it stores, and goes back under load. No ping is lost or doubled, the two programs agree on
 // the digest, and the released one restores the present one's backup.
 func TestGoBackWhileRulesAreHeld(t *testing.T) {
 	t.Parallel()
-	eachRelease(t, releasesToGoBackTo, goBack)
-}
-
-func goBack(t *testing.T, old string, rules uint64) {
+	old, rules := older(t, lastRelease.commit), lastRelease.rules
 	c := newCluster(t, testcluster.Options(3))
 	file := filepath.Join(c.Dir, "held.backup")
 	c.Program.Path, c.Env = old, []string{fmt.Sprint("BOTNODE_HOLD_RULES=", rules)}
@@ -127,23 +118,23 @@ func goBack(t *testing.T, old string, rules uint64) {
 	c.SameDigests()
 }
 
-// TestNoWayBackAfterFinalize: a new cluster with held rules admits an older release. Its rules rise by the
+// TestNoWayBackAfterFinalize: a new cluster with held rules admits the last release. Its rules rise by the
 // command, once all nodes are upgraded, and then that release refuses the directory and a new backup.
 func TestNoWayBackAfterFinalize(t *testing.T) {
 	t.Parallel()
-	old := older(t, heldRelease)
+	old := older(t, lastRelease.commit)
 	c := newCluster(t, testcluster.Options(1))
 	before, after := filepath.Join(c.Dir, "before.backup"), filepath.Join(c.Dir, "after.backup")
-	c.Start("joe", "--bootstrap", "--hold-rules", "6") // one node's setting is enough
+	c.Start("joe", "--bootstrap", "--hold-rules", "12") // one node's setting is enough
 	c.Start("mike")
 	c.startAs(old, "robert")
 	c.Join("mike", "joe")
 	c.Join("robert", "joe")
 	c.WaitReady()
-	c.Refused("mike", 1, []string{"supports only data format (rules version) 6", "upgrade all nodes"}, "upgrade",
+	c.Refused("mike", 1, []string{"supports only data format (rules version) 12", "upgrade all nodes"}, "upgrade",
 		"finalize")
 	c.replace("robert", present)
-	c.rulesAreHeld(heldRules)
+	c.rulesAreHeld(lastRelease.rules)
 	if st := c.Status(); st.Health != "ok" {
 		t.Errorf("health %s: %+v", st.Health, st.Problems)
 	}
@@ -153,7 +144,7 @@ func TestNoWayBackAfterFinalize(t *testing.T) {
 	c.Unharmed()
 	wait.For(t, "the setting is reported as outdated", func() error {
 		st, _ := c.StatusAt("mike") // an empty status has no note
-		return wait.That(strings.Contains(fmt.Sprint(st.Notes), "--hold-rules 6 on joe"), "%+v", st.Notes)
+		return wait.That(strings.Contains(fmt.Sprint(st.Notes), "--hold-rules 12 on joe"), "%+v", st.Notes)
 	})
 	if st, _ := c.StatusAt("mike"); st.Rules != fsm.KnownRules || st.RulesHeld {
 		t.Errorf("rules %d, held: %v", st.Rules, st.RulesHeld)
@@ -163,14 +154,14 @@ func TestNoWayBackAfterFinalize(t *testing.T) {
 
 	c.Term("robert")
 	c.Program.Path, c.Nodes["robert"].Program.Path = old, old
-	if code, log := c.Exits(c.Nodes["robert"]); code == 0 || !refusesAsOlder(log) {
+	if code, log := c.Exits(c.Nodes["robert"]); code == 0 || !strings.Contains(log, "runs an older version") {
 		t.Errorf("that release on the directory: exit code %d: %s", code, log)
 	}
 	c.OK("joe", "snapshot", "inspect", before)
 	c.Refused("joe", 2, []string{"older version"}, "snapshot", "inspect", after)
 
 	c.Program.Path = present
-	c.Start("anna", "--bootstrap", "--hold-rules", "6")
+	c.Start("anna", "--bootstrap", "--hold-rules", "12")
 	c.OK("anna", "wait", "--for", "nodes=1")
 	c.Refused("anna", 1, []string{"--hold-rules", "finalize"}, "snapshot", "restore", "--yes", after)
 }

@@ -14,17 +14,23 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-// TestUpgradeWithADeployedWorker upgrades a release node by node under load, with no rules held. Its worker
-// keeps its files, and the present program rolls back to code that the released one has deployed.
+// TestUpgradeWithADeployedWorker upgrades a release with no rules held: the last one node by node under load, and
+// an older one with all nodes stopped. Its worker keeps its files, and the present program rolls back to code that the
+// released one has deployed.
 func TestUpgradeWithADeployedWorker(t *testing.T) {
 	t.Parallel()
 	eachRelease(t, releasesWithDeploys, upgradeWithADeployedWorker)
 }
 
-func upgradeWithADeployedWorker(t *testing.T, old string, _ uint64) {
+func upgradeWithADeployedWorker(t *testing.T, old string, rules uint64) {
 	c := newDeployed(t, old)
 	c.deploy("two")
-	c.replaceAll(present, "two")
+	if rules < fsm.OldestRules {
+		c.replaceStopped()
+		c.serves("two")
+	} else {
+		c.replaceAll(present, "two")
+	}
 	c.waitKnownRules()
 	c.asDeployer("rollback")
 	c.serves("one")
@@ -32,23 +38,15 @@ func upgradeWithADeployedWorker(t *testing.T, old string, _ uint64) {
 	c.Intact()
 }
 
-// TestGoBackWithADeployedWorker: while its rules are held, a release takes back the files, the releases and
+// TestGoBackWithADeployedWorker: while its rules are held, the last release takes back the files, the releases and
 // the working directories that the present program has written.
 func TestGoBackWithADeployedWorker(t *testing.T) {
 	t.Parallel()
-	eachRelease(t, releasesWithDeploys, goBackWithADeployedWorker)
-}
-
-func goBackWithADeployedWorker(t *testing.T, old string, rules uint64) {
+	old, rules := older(t, lastRelease.commit), lastRelease.rules
 	c := newDeployed(t, old, fmt.Sprint("BOTNODE_HOLD_RULES=", rules))
 	c.replaceAll(present, "one")
 	c.rulesAreHeld(rules)
-	useStored := func() {}
-	if rules >= fsm.RulesSavedFiles {
-		useStored = c.deployAndSaveFiles("two")
-	} else {
-		c.deploy("two")
-	}
+	useStored := c.deployAndSaveFiles("two")
 	c.OK("joe", "forget", "--yes", "--user", "1") // nobody has this id: it only has each node write a snapshot
 	c.waitSnapshots()
 	c.replaceAll(old, "two")

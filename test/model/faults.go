@@ -78,7 +78,7 @@ func (s *Sim) firstCommands() []proposal {
 // firstRules returns the rules version that the cluster begins with.
 func (s *Sim) firstRules() uint64 {
 	if s.knobs.Rules {
-		return 1
+		return fsm.OldestRules
 	}
 	return fsm.KnownRules
 }

@@ -28,7 +28,7 @@ func (n *node) shardView(k int) (v protocol.View, ok bool) {
 			ConfigRev: b.ConfigRev, Intents: b.Config.Intents, API: b.Config.API,
 			Successor: b.Successor(sh.Key), Announced: b.SuccessionRev,
 			Begun: sh.Intents, Owes: sh.Owes, Retired: b.Retired(sh.Key),
-			Delay: n.s.knobs.Delay, Repairs: s.Allows(fsm.KindRepair), AwaitsRepair: sh.AwaitsRepair,
+			Delay: n.s.knobs.Delay, AwaitsRepair: sh.AwaitsRepair,
 		}
 		v.Permit, v.HasPermit = b.Permit(v.Key)
 	})

@@ -27,5 +27,6 @@
 //	test/released/write-data COMMIT
 //	go test ./test/released -release -run 'GoAPI|Operators'
 //
-// Its commit then becomes testproc.LastRelease, and test/integration/goback_test.go lists the release before it.
+// Its commit then becomes testproc.LastRelease, and test/integration/goback_test.go lists the release before it. Its
+// rules become fsm.OldestRules, and the code outside of fsm stops asking for them.
 package released

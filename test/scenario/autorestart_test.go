@@ -15,7 +15,6 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/testkit/simtest"
-	"github.com/botnode/botnode/internal/testkit/testcluster"
 	"github.com/botnode/botnode/internal/testkit/testworker"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
@@ -255,18 +254,6 @@ func TestFailingHeartbeatKeepsItsURLSecret(t *testing.T) {
 		c.Kill9(c.Follower())
 		if calls := m.callsWithin(70 * time.Second); calls != 0 {
 			t.Errorf("%d calls without a quorum", calls)
-		}
-	})
-}
-
-func TestRestartKeysAndHeartbeatNeedTheirRules(t *testing.T) {
-	t.Parallel()
-	simtest.Run(t, func(t *testing.T) {
-		c := newCluster(t, testcluster.FewGuilds(1))
-		c.Start("joe", "--bootstrap", "--hold-rules", "9")
-		c.WaitReady()
-		for _, pair := range []string{"worker_max_memory=1G", "worker_restart_at=@daily", "heartbeat_url=off"} {
-			c.Refused("joe", 1, []string{"botnode upgrade finalize"}, "config", "set", pair)
 		}
 	})
 }

@@ -117,7 +117,7 @@ func TestStatusListsTheErrorsOfAGoBot(t *testing.T) {
 func TestErrorsTextNeedsTheOperatorRight(t *testing.T) {
 	run(t, func(t *testing.T) {
 		c := failingCluster(t)
-		c.Start("joe", "--bootstrap", "--stories-keep", "0", "--hold-rules", "7") // neither turns the list off
+		c.Start("joe", "--bootstrap", "--stories-keep", "0") // that doesn't turn the list off
 		c.WaitServed()
 		c.Say(0, "private")
 		c.Wants("the text", 0, 0, c.waitErrors("joe", 1)[0].Latest.Error, "private")

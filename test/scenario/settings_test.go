@@ -248,15 +248,3 @@ func TestNodesWithDifferentWebhooks(t *testing.T) {
 		next("**down**")
 	})
 }
-
-func TestSettingsNeedTheirRules(t *testing.T) {
-	t.Parallel()
-	simtest.Run(t, func(t *testing.T) {
-		c := newCluster(t, testcluster.FewGuilds(1))
-		c.Start("joe", "--bootstrap", "--hold-rules", "9")
-		c.WaitReady()
-		for _, pair := range []string{"worker_reruns=crash", "alert_error_text=true", "alert_webhook=off"} {
-			c.Refused("joe", 1, []string{"botnode upgrade finalize"}, "config", "set", pair)
-		}
-	})
-}

@@ -110,12 +110,10 @@ func TestBackupOfAnotherDiscordIsHeld(t *testing.T) {
 		c.Sim = c.NewDiscord(testcluster.FewGuilds(1))
 		file := filepath.Join(c.Dir, "state.backup")
 		production.Start("joe", "--bootstrap")
-		c.Start("anna", "--bootstrap", "--hold-rules", "6")
+		c.Start("anna", "--bootstrap")
 		production.WaitReady()
 		c.WaitReady()
 		c.OK("anna", "snapshot", "save", file)
-		c.Refused("anna", 1, []string{"needs a newer data format: rules version 7"},
-			"snapshot", "restore", "--yes", "--hold", file)
 		production.Start("mike")
 		production.Join("mike", "joe")
 		production.Refused("mike", 0, []string{"held", c.Sim.APIURL(), "is still running"}, "snapshot", "restore",
@@ -131,10 +129,8 @@ func TestBackupOfAnotherDiscordIsHeld(t *testing.T) {
 		production.WaitServed()
 		production.Answers(10)
 
-		// Rules 6 can't hold bots, so such a restore is refused, unless they are to run.
+		// With --hold=false the bots run at once.
 		c.OK("anna", "config", "set", "discord_api="+production.Sim.APIURL())
-		c.Refused("anna", 1, []string{"(rules version 6) doesn't support that", "--hold=false"}, "snapshot", "restore",
-			"--yes", file)
 		c.OK("anna", "snapshot", "restore", "--yes", "--hold=false", "--keep-sessions", file)
 		c.WaitServed()
 	})
@@ -146,9 +142,8 @@ func TestHoldBotsAtTheStart(t *testing.T) {
 		c := newCluster(t, testcluster.FewGuilds(1))
 		c.Token = ""
 		for words, args := range map[string][]string{
-			"needs --bootstrap":        {"--hold-bots"},
-			"needs rules version 7":    {"--hold-bots", "--bootstrap", "--hold-rules", "6"},
-			"must be between 6 and 13": {"--hold-rules", "5"},
+			"needs --bootstrap":         {"--hold-bots"},
+			"must be between 12 and 13": {"--hold-rules", "14"},
 		} {
 			code, log := c.Exits(c.New("wrong", args...))
 			c.Wants(strings.Join(args, " "), code, 2, log, words)

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/testkit/testproc"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
@@ -81,21 +80,4 @@ func TestGoBotIsChangedWhileAHostIsDown(t *testing.T) {
 	if logged := s.run(0, "botnode logs"); strings.Contains(logged, "changed") {
 		t.Errorf("the logs have a variable's value:\n%s", logged)
 	}
-}
-
-// Up to rules 11 there is no mark for an outdated node, so the node is drained.
-func TestGoBotOfAnOlderReleaseIsChangedWhileAHostIsDown(t *testing.T) {
-	const releaseWithRules11 = "e190fe84"
-	longForm(t)
-	s := newGoSiteWith(t, 3, newToken(), testproc.OlderSource(t, "../..", releaseWithRules11))
-	s.setUpPreferringC()
-	s.Servers[2].PowerOff()
-	s.writeVersion("second")
-	s.run(0, "botnode deploy --watch 1s", "the node c is drained", "only for crashes")
-	must(t, s.Servers[2].Boot())
-	s.staysAwayFromC("second", greeting)
-	s.run(0, "botnode restart", "`botnode undrain c` ends that")
-	s.run(0, "botnode undrain c")
-	s.awaitNodeC("the shard on c", ownsShard)
-	s.runs("second", greeting)
 }

@@ -14,7 +14,6 @@ import (
 
 	"go.uber.org/zap"
 
-	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/testkit/memlog"
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
 	"github.com/botnode/botnode/worker"
@@ -40,11 +39,6 @@ func newBed(t *testing.T, homeFiles string, replicated ...string) *bed {
 		Own:    []string{b.home + "/var/own", ""},
 		Logger: zap.NewNop(),
 	}
-	b.o.Cluster.View(func(s *fsm.State) {
-		if s.Rules < fsm.RulesMovedFiles {
-			t.Fatalf("the test's cluster has rules %d", s.Rules)
-		}
-	})
 	b.writeAt(b.home, homeFiles, time.Now().Add(-time.Hour))
 	b.restart()
 	return b

@@ -24,7 +24,7 @@ func (m *Mover) enter(dir string, start start) (moved []string, err error) {
 	}
 	v.Replicated = start.replicated
 	v.Exclusive = start.exclusive
-	v.KeepsLinks = start.rulesAreHeld
+	v.KeepsLinks = false
 	v.RanAtHomeSince = false
 	// The release may still have links for paths that are no longer replicated, and they would lead into the home.
 	if err := m.removeLinks(v); err != nil {

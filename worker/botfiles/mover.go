@@ -52,8 +52,6 @@ type start struct {
 	// replacesFiles says that the release was deployed with --leave-files: where it has changed a file that the bot has
 	// changed too, the release's version counts.
 	replacesFiles bool
-	// rulesAreHeld says that the node may go back to a version that doesn't know where moved files are.
-	rulesAreHeld bool
 	// exclusive says that no other copy (run of the bot's program) runs beside this one, so that files may be moved.
 	exclusive bool
 }
@@ -191,8 +189,7 @@ func (m *Mover) describe(at *worker.Place, given Start) start {
 		s.replacesFiles = release.LeavesFiles
 		isKnown := func(name string) bool { return fileset.Covers(b.Files.Paths, name) }
 		s.added = slices.DeleteFunc(slices.Clone(s.replicated), isKnown)
-		s.rulesAreHeld = state.Rules < fsm.RulesMovedFiles
-		s.exclusive = s.IsAlone && !s.rulesAreHeld
+		s.exclusive = s.IsAlone
 	})
 	return s
 }

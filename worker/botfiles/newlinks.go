@@ -11,7 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/workerfiles/filekind"
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
@@ -51,7 +50,7 @@ type linkedFolder struct {
 // UpdateLinks gives the home a link to each new file of the running bot, and removes the links to files that are gone.
 // What fails is tried again at the next call.
 func (m *Mover) UpdateLinks() {
-	if len(m.running) == 0 || m.running[m.home] > 0 || !m.mayLinkNewFiles() {
+	if len(m.running) == 0 || m.running[m.home] > 0 {
 		return
 	}
 	if m.linkers == nil {
@@ -67,18 +66,9 @@ func (m *Mover) UpdateLinks() {
 	}
 }
 
-// mayLinkNewFiles is false while the node may go back to a version that would take such a link for the file itself.
-func (m *Mover) mayLinkNewFiles() (may bool) {
-	m.o.Cluster.View(func(state *fsm.State) { may = state.Rules >= fsm.RulesNewFileLinks })
-	return may
-}
-
 // linkJournals links the journals that have come into a release with their databases. The copy of a database would
 // otherwise lack its WAL until the first UpdateLinks.
 func (m *Mover) linkJournals(v *visit) {
-	if !m.mayLinkNewFiles() {
-		return
-	}
 	for _, name := range v.Moved {
 		for _, journal := range fileset.Journals(name) {
 			if exists(filepath.Join(v.dir, journal)) {

@@ -220,18 +220,6 @@ func (c olderCluster) View(f func(*fsm.State)) uint64 {
 	})
 }
 
-func TestAnOlderVersionMeetsNoNewLink(t *testing.T) {
-	b := newBed(t, "bot.db=d bot.db-wal=w")
-	upgraded := b.o.Cluster
-	b.m.o.Cluster = olderCluster{upgraded}
-	dir := b.install("bot.js=1")
-	b.start(1)
-	b.write(dir, "cards/a.png=p")
-	b.shows("bot.db@=d")
-	b.m.o.Cluster = upgraded
-	b.shows("bot.db@=d bot.db-wal@=w cards@")
-}
-
 func TestAnUnchangedFolderIsNotRead(t *testing.T) {
 	b := newBed(t, "")
 	dir := b.install("bot.js=1")

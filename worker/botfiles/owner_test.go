@@ -212,11 +212,15 @@ func TestVersion02bWasRolledBackToTheOwnersCode(t *testing.T) {
 	b.hasAside("xp.json=old")
 }
 
-func TestVersion02bFindsTheFilesWhileTheRulesAreHeld(t *testing.T) {
+func TestLinksThatAnEarlierVersionHasKeptEndAtTheNextRelease(t *testing.T) {
 	b := newBed(t, "bot.js=0 .env=e")
 	first := b.install("bot.js=1 giveaways.json=seed")
-	_, err := b.m.enter(first, start{rulesAreHeld: true})
+	_, err := b.m.enter(first, start{})
 	b.must(err)
+	v, err := loadVisit(first)
+	b.must(err)
+	v.KeepsLinks = true
+	b.must(v.save())
 	b.write(first, "giveaways.json=five xp.json=x")
 	b.restart()
 	b.has(first, "bot.js=1 .env@=e giveaways.json@=five xp.json@=x")

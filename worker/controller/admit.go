@@ -83,12 +83,9 @@ func (c *Copy) attemptFor(e *protocol.Event, gate func() error) *rest.Attempt {
 }
 
 // matchesByContent reports whether the copy's requests are matched with those of an earlier run by their content, and
-// not by their order. That needs a cluster whose rules are new enough: otherwise the next run may be at an older node,
-// which can match only by order.
+// not by their order.
 func (c *Copy) matchesByContent() bool {
-	var rules uint64
-	c.host.o.Backend.View(func(s *fsm.State) { rules = s.Rules })
-	return c.supervisor != nil && !c.worker.MatchByOrder && rules >= fsm.RulesMatchByContent
+	return c.supervisor != nil && !c.worker.MatchByOrder
 }
 
 // noteRateLimit tells the protocol if a response will make the copy's library hold its next request back.

@@ -44,8 +44,7 @@ func (h *Host) withdrawDeferral(a protocol.Withdraw) {
 		}
 		h.o.Backend.View(func(s *fsm.State) {
 			b := s.Bot(a.Interaction.Bot)
-			wantsNotices := b != nil && b.Config.NoticeText(deferral.Interrupted) != ""
-			late.SaysUnanswered = wantsNotices && s.Rules >= fsm.RulesUnanswered
+			late.SaysUnanswered = b != nil && b.Config.NoticeText(deferral.Interrupted) != ""
 		})
 		err = late.Withdraw(ctx)
 		if err == nil && a.WasSkipped {

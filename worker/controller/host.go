@@ -12,7 +12,6 @@ package controller
 
 import (
 	"context"
-	"errors"
 	"math/rand/v2"
 	"net/http"
 	"sync"
@@ -172,18 +171,6 @@ func (h *Host) Copy(client clients.Client) *Copy {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.copies[client.Copy]
-}
-
-// ready returns nil if the host can take a new copy now, and else the reason why it can't.
-func (h *Host) ready() error {
-	err := h.o.Contact()
-	h.o.Backend.View(func(s *fsm.State) {
-		if err == nil && !s.Allows(fsm.KindOffer) {
-			err = errors.New("workers need a newer data format (rules version 7): " +
-				"upgrade all nodes, then run `botnode upgrade finalize`")
-		}
-	})
-	return err
 }
 
 // apply proposes a command once, and returns its result when this node has applied it.

@@ -20,7 +20,7 @@ import (
 // Open returns a new copy for one shard of a client whose key has fsm.RightCatchUp. The new copy replaces the previous
 // copy of that shard. A worker doesn't need Open, since its copy exists before its process starts.
 func (h *Host) Open(ctx context.Context, client clients.Client, shard, shards int) (*Copy, error) {
-	if err := h.ready(); err != nil {
+	if err := h.o.Contact(); err != nil {
 		return nil, err
 	}
 	var id uint64

@@ -38,7 +38,7 @@ const (
 // ServeSupervisor serves a supervisor's link until it ends. It calls wrongKey before it refuses an unknown key, so that
 // the caller can delay the refusal.
 func (h *Host) ServeSupervisor(w http.ResponseWriter, r *http.Request, wrongKey func()) {
-	if err := h.ready(); err != nil {
+	if err := h.o.Contact(); err != nil {
 		http.Error(w, "this node can't run a worker now: "+err.Error(), http.StatusServiceUnavailable)
 		return
 	}

@@ -25,7 +25,6 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/worker"
 )
 
@@ -202,26 +201,6 @@ func (k *Keeper) AwaitEnd(ctx context.Context) error {
 	default:
 		return await(ctx, f.ended)
 	}
-}
-
-// WarnOfOldRules logs why the worker doesn't start, if the cluster's rules (the version of the commands that all nodes
-// understand) are too old to store files. It returns when it has logged that, or when the rules allow files.
-func (k *Keeper) WarnOfOldRules(ctx context.Context) {
-	// It checks several times, since a leader raises the rules only a moment after the last node's upgrade.
-	const looks = 5
-	for refused := 0; refused < looks; {
-		allowed := false
-		k.o.Cluster.View(func(s *fsm.State) { allowed = s.Allows(fsm.KindClaimFiles) })
-		if allowed || pause.For(ctx, k.o.times.tick) != nil {
-			return
-		}
-		if k.o.Cluster.Sync(ctx) == nil {
-			refused++
-		}
-	}
-	k.o.Logger.Warn("the worker doesn't start on this node, since the cluster's rules are too old for --files: "+
-		"upgrade all nodes, and run `botnode upgrade finalize` if the rules are held",
-		zap.String("code", "files_need_upgrade"))
 }
 
 // Close stops replicating. What isn't committed yet stays on the disk only. No call of Open may be running, or follow.

@@ -5,7 +5,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
@@ -171,16 +170,5 @@ func TestParsePaths(t *testing.T) {
 	check(t, os.WriteFile(home+"/data/a", nil, 0o600))
 	if before || !p.HasFiles(home) {
 		t.Error("HasFiles is wrong")
-	}
-}
-
-func TestOldRulesAreLogged(t *testing.T) {
-	n := newCluster(t).node("joe", "data")
-	n.o.times.tick = time.Millisecond
-	n.WarnOfOldRules(t.Context())
-	n.machine = fsm.NewMachine()
-	n.WarnOfOldRules(t.Context())
-	if got := n.logged("files_need_upgrade"); got != 1 {
-		t.Errorf("%d warnings", got)
 	}
 }

@@ -111,9 +111,6 @@ func (f *Folder) Run(ctx context.Context) {
 	if f.acceptsDeploys() || f.o.Survey {
 		loops.Go(func() { pause.Every(ctx, survey.Interval, func(time.Time) { f.updateSurvey(ctx) }) })
 	}
-	if len(f.o.Files) > 0 {
-		loops.Go(func() { f.replication.WarnOfOldRules(ctx) })
-	}
 }
 
 func (f *Folder) checkLinks() {

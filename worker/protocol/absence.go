@@ -221,9 +221,9 @@ func (a *absence) cannotWait(e *fsm.Entry) bool {
 	return cacheNeedsRun || isForVoiceClient
 }
 
-// reportCount keeps the status's number up to date, if the cluster's rules have it.
+// reportCount keeps the status's number up to date.
 func (a *absence) reportCount(v *view) {
-	if a.host.committed(a.countCall) && a.count > v.me.Superseded && v.state.Allows(fsm.KindCountSuperseded) {
+	if a.host.committed(a.countCall) && a.count > v.me.Superseded {
 		a.countCall = a.host.propose(&fsm.CountSuperseded{ConsumerRef: a.Ref, ID: a.ID, Total: a.count})
 	}
 }

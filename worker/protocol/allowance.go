@@ -75,7 +75,7 @@ func (d *delivery) isAllowed(v *view, pos uint64, isBacklog bool) bool {
 		return false
 	}
 	owner := d.host.workers[i]
-	if !owner.delivery.needsAllowance(v.state) {
+	if !owner.runsEventsOnce() {
 		return true
 	}
 	a := &owner.delivery.allowance
@@ -128,10 +128,6 @@ func (d *delivery) awaitsBeginning(a *allowance) bool {
 	}
 	d.allowance.awaitedBeginning = e.Pos
 	return true
-}
-
-func (d *delivery) needsAllowance(state *fsm.State) bool {
-	return d.copy.runsEventsOnce() && state.Allows(fsm.KindAllow)
 }
 
 func (d *delivery) proposeAllowance(upTo uint64) {

@@ -30,7 +30,7 @@ func (r *interactionRuns) begin(v *view, e *Event) {
 	if e.answered {
 		in.answer.raise(answerSent)
 	}
-	if v.state.Rules >= fsm.RulesInterruptions && in.Kind != origin.Autocomplete {
+	if in.Kind != origin.Autocomplete {
 		r.awaited.add(in)
 		r.watchForDeadMenu(v, in)
 		r.copy.canary.noteInteraction(e)
@@ -157,7 +157,7 @@ func (h *Host) recordHistory(state *fsm.State, in *Interaction, kind int) {
 	default:
 		return
 	}
-	if b := state.Bot(in.Bot); b != nil && b.History(in.Command)&shown == 0 && state.Allows(fsm.KindAddHistory) {
+	if b := state.Bot(in.Bot); b != nil && b.History(in.Command)&shown == 0 {
 		h.propose(&fsm.AddHistory{Bot: in.Bot, Command: in.Command, History: shown})
 	}
 }

@@ -48,7 +48,7 @@ func (c *WorkerCopy) runsEvents() bool { return c.status.hasServed && c.isServin
 // belongs to this copy itself. The caller commits the command, and then calls StartChild.
 func (c *WorkerCopy) OfferChild(state *fsm.State, hello link.Message) *fsm.Offer {
 	shards, err := fsm.NewShardList(hello.Shards, hello.TotalShards)
-	isAble := err == nil && hello.Lacks == "" && state.Rules >= fsm.RulesParts
+	isAble := err == nil && hello.Lacks == ""
 	if !isAble || !c.family.mayBeManager() || !c.isServing() {
 		return nil
 	}

@@ -118,7 +118,6 @@ func (h *Host) watchInteractions(state *fsm.State) {
 		worker := consumerOf(state, fsm.ConsumerRef{Bot: list.bot, Consumer: fsm.WorkerConsumer})
 		d := deferrer{host: h, list: list, bot: state.Bot(list.bot), worker: worker}
 		d.standsBack = h.leavesRequestsToOthers(state, worker)
-		d.findsSkippedClicks = d.bot.WorkerDefers() && state.Rules >= fsm.RulesSkippedClicks
 		list.watched = slices.DeleteFunc(list.watched, func(in *Interaction) bool {
 			in.watch.listed = !h.closed && d.step(in)
 			return !in.watch.listed
@@ -134,8 +133,6 @@ type deferrer struct {
 	worker *fsm.Consumer
 	// standsBack means that the host acts only for the interactions that its own programs have got.
 	standsBack bool
-	// findsSkippedClicks means that the worker's clicks are deferred, and that each node marks those which it has run.
-	findsSkippedClicks bool
 }
 
 // leavesRequestsToOthers reports whether this node lacks Discord, and another node of the worker doesn't. If this node
@@ -237,7 +234,7 @@ func (d deferrer) followRecord(in *Interaction, r deferral.Record, age time.Dura
 		return false
 	case r.Outcome == deferral.Unsent: // no response of Discord is recorded yet
 		d.sendDeferral(in, age, ownRev)
-	case isClick && (r.Notice != deferral.NoNotice || !d.findsSkippedClicks):
+	case isClick && (r.Notice != deferral.NoNotice || !d.bot.WorkerDefers()):
 		return false
 	case d.isAbandoned(in, &r, age):
 		r.Withdrawn = true

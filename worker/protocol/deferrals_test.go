@@ -128,15 +128,12 @@ func (r *rig) actionsOfOtherNode(interactionType int, record deferral.Record, wi
 	return all
 }
 
-// A node of the rules 11 leaves no mark when it has run a click, so the others can't take that click for skipped.
-func TestClickIsTakenForSkippedOnlyIfEachRunnerWouldObject(t *testing.T) {
+func TestClickThatNoRunnerHasMarkedIsTakenForSkipped(t *testing.T) {
 	const click = 3
 	record := deferral.Record{Type: deferral.DeferredUpdate, Outcome: deferral.Accepted}
-	for rules, want := range map[fsm.Rules]int{{N: 11}: 0, {N: fsm.KnownRules}: 1} {
-		r := newRigUnder(rules, "{}", link.Settings{Defer: true})
-		if got := r.actionsOfOtherNode(click, record, time.Minute); len(got) != want {
-			t.Errorf("under the rules %d, the node does %+v", rules.N, got)
-		}
+	r := newRigWith(link.Settings{Defer: true})
+	if got := r.actionsOfOtherNode(click, record, time.Minute); len(got) != 1 {
+		t.Errorf("the node does %+v", got)
 	}
 }
 

@@ -47,7 +47,7 @@ func (f *findings) hasJobOrPort() bool { return f.found.Job != "" }
 
 // report proposes the findings of the copy with an id, if they have changed since the last proposal.
 func (f *findings) report(h *Host, state *fsm.State, ref fsm.ConsumerRef, id uint64) {
-	if !h.committed(f.call) || f.found == f.proposed || !state.Allows(fsm.KindReportFindings) {
+	if !h.committed(f.call) || f.found == f.proposed {
 		return
 	}
 	f.proposed = f.found
@@ -63,7 +63,7 @@ func (c *WorkerCopy) reportPort(state *fsm.State) {
 	}
 	isActiveProgram := c.Ref.Consumer == fsm.WorkerConsumer && c.status.state == fsm.CopyActive
 	isUnreported := c.host.committed(f.portCall) && f.portCall == nil // committed repeats a proposal that has failed
-	if isActiveProgram && isUnreported && f.port != 0 && state.Allows(fsm.KindReportPort) {
+	if isActiveProgram && isUnreported && f.port != 0 {
 		f.portCall = c.host.propose(&fsm.ReportPort{Bot: c.Ref.Bot, ID: c.ID, Number: f.port})
 	}
 }

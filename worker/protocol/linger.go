@@ -86,11 +86,9 @@ func (l *lingering) timeIsUp(settings *link.Settings, inVoice bool, now Time) bo
 // beginIfAllowed is called when the copy has got the last event that it owns. The copy lingers if it can and may.
 func (l *lingering) beginIfAllowed(v *view) {
 	l.replacedAt = l.now()
-	// Only a cluster that knows fsm.DescribeCopy knows that a draining copy may linger.
-	isAllowed := l.settings.Overlap && v.state.Allows(fsm.KindDescribeCopy)
 	isAble := l.addons.reportEvents() && l.addons.allCanLinger()
 	// A program that has logged in again has missed clicks meanwhile, so its conversations are over.
-	if isAllowed && isAble && !l.hasBegun() && !l.mustNotLinger(v) {
+	if l.settings.Overlap && isAble && !l.hasBegun() && !l.mustNotLinger(v) {
 		l.begin(l.cursor.read)
 		l.addons.sendAll(l.host, link.OpLinger)
 	}

@@ -128,7 +128,7 @@ func (s *Supervisor) settingsFor(consumer *fsm.Consumer) link.Settings {
 // that is only their part.
 func (s *Supervisor) consumersToOffer(state *fsm.State) (names []string, ownShards fsm.ShardList) {
 	b := state.Bot(s.ref.Bot)
-	if b == nil || state.Rules < fsm.RulesParts {
+	if b == nil {
 		return []string{fsm.WorkerConsumer}, ownShards
 	}
 	if shards, err := fsm.NewShardList(s.settings.Shards, s.settings.TotalShards); err == nil && !b.Config.HasRanges() {

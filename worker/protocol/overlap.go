@@ -28,7 +28,7 @@ func (o *offerer) reportHazard(state *fsm.State, record *fsm.Copy) (recorded boo
 		hazard = fsm.Hazard{Level: fsm.HazardNone, Why: "worker_overlap is on"}
 	}
 	isRecorded := record.Hazard != fsm.Hazard{} && record.Hazard.Level >= hazard.Level
-	if isRecorded || !state.Allows(fsm.KindReportHazard) {
+	if isRecorded {
 		return true
 	}
 	if s.host.committed(o.hazardCall) {

@@ -98,8 +98,7 @@ func (c *WorkerCopy) checkQuietWait(v *view) {
 	// started before the last of them. NoDrainLimit means that the copy has to end before its successor serves.
 	drainsForRestart := v.me.DrainLimit == fsm.NoDrainLimit && v.me.Version < v.consumer.Version
 	restartHasWaited := w.version == v.consumer.Version
-	restartsCanWait := v.state.Allows(fsm.KindReportUse)
-	w.hurried = drainsForRestart && restartsCanWait && !restartHasWaited
+	w.hurried = drainsForRestart && !restartHasWaited
 
 	recorded := v.consumer.Quiet
 	// recorded.Copy is the copy for which a restart waits, if any does.
@@ -125,7 +124,7 @@ func (c *WorkerCopy) checkQuietWait(v *view) {
 		report := &fsm.ReportUse{
 			ConsumerRef: c.Ref, ID: c.ID, Version: recorded.Version, For: waitsFor, Until: c.host.at.Wall + leftMS,
 		}
-		if waitsFor == "" && v.state.Rules >= fsm.RulesSharedWait {
+		if waitsFor == "" {
 			report.Left = fsm.WaitLimit(max(leftMS, 0))
 			if longest == 0 { // nothing is used up, so the next parts mustn't be hurried
 				report.Left = recorded.Limit

@@ -14,7 +14,7 @@ import (
 // replicated, and whether it accepts deploys. The state has to learn that again after a restore.
 func (s *Supervisor) needsSetUp(state *fsm.State) bool {
 	b := state.Bot(s.ref.Bot)
-	if b == nil || s.isRemote() || !state.Allows(fsm.KindSetUpWorker) {
+	if b == nil || s.isRemote() {
 		return false
 	}
 	_, known := b.WorkerNode(s.host.Self)
@@ -36,7 +36,7 @@ func (s *Supervisor) fileLimits() fsm.FileLimits {
 // needsFileLimits reports whether the replicated state has yet to learn which paths this node can't replicate.
 func (s *Supervisor) needsFileLimits(state *fsm.State) bool {
 	b := state.Bot(s.ref.Bot)
-	if b == nil || s.isRemote() || !state.Allows(fsm.KindReportFileLimits) {
+	if b == nil || s.isRemote() {
 		return false
 	}
 	n, _ := b.WorkerNode(s.host.Self)
@@ -72,9 +72,7 @@ func (s *Supervisor) awaitsFirstFiles(state *fsm.State) bool {
 func (s *Supervisor) mayOffer(state *fsm.State) bool {
 	h := s.host
 	b := state.Bot(s.ref.Bot)
-	usesFilesOrReleases := len(s.settings.Files) > 0 || s.settings.NeedsRelease
-	rulesAreTooOld := usesFilesOrReleases && !state.Allows(fsm.KindSetUpWorker)
-	if b == nil || rulesAreTooOld {
+	if b == nil {
 		s.botUser = 0
 		s.retryAt = h.at.Now + offerAgainAfter
 		return false

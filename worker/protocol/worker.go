@@ -211,7 +211,7 @@ func (c *WorkerCopy) ack() *fsm.Ack {
 // reportDescription keeps two facts in the replicated state up to date: what the copy lingers for, which the status
 // shows, and whether the nodes should defer the copy's interactions.
 func (c *WorkerCopy) reportDescription(v *view) {
-	if !v.state.Allows(fsm.KindDescribeCopy) || !c.host.committed(c.describeCall) {
+	if !c.host.committed(c.describeCall) {
 		return
 	}
 	cmd := fsm.DescribeCopy{ConsumerRef: c.Ref, ID: c.ID, Lingers: c.lingering.staysFor, Defers: c.settings.Defer}

@@ -93,9 +93,7 @@ func (l *lifecycle) nextPhase(state *fsm.State) {
 		l.verdict.interrupted = l.interruptedEvents()
 		l.copy.interactions.updateAwaited()
 		l.copy.interactions.dropAwaitedOfNextCopy()
-		if state.Rules >= fsm.RulesInterruptions {
-			l.copy.interactions.awaited.noteInterrupted(l.verdict.interrupted)
-		}
+		l.copy.interactions.awaited.noteInterrupted(l.verdict.interrupted)
 		if l.status.hasServed && !l.copy.family.isManager {
 			s.call = h.propose(l.copy.ack())
 		}
@@ -103,7 +101,7 @@ func (l *lifecycle) nextPhase(state *fsm.State) {
 		s.enter(stopping, l.now())
 		s.call = h.propose(&fsm.UpdateCopy{
 			ConsumerRef: l.Ref, ID: l.ID, State: fsm.CopyStopping,
-			Why: s.why, Failed: l.verdict.failedStart, Suspects: l.verdict.suspects, Ending: l.ending(state),
+			Why: s.why, Failed: l.verdict.failedStart, Suspects: l.verdict.suspects, Ending: l.ending(),
 		})
 	case stopping:
 		s.enter(exiting, l.now())
@@ -163,11 +161,8 @@ func (l *lifecycle) interruptedEvents() []uint64 {
 	return positions
 }
 
-// ending returns what the cluster is told with fsm.CopyStopping, if its rules have that.
-func (l *lifecycle) ending(state *fsm.State) fsm.Ending {
-	if state.Rules < fsm.RulesInterruptions {
-		return fsm.Ending{}
-	}
+// ending returns what the cluster is told with fsm.CopyStopping.
+func (l *lifecycle) ending() fsm.Ending {
 	// A supervisor that loses its link kills its copies, and the node may notice that first.
 	hasLostSupervisor := l.supervisor.linkState != linkOpen
 	hasOutsideCause := l.shutdown.cause == causeOutside || hasLostSupervisor
@@ -175,8 +170,8 @@ func (l *lifecycle) ending(state *fsm.State) fsm.Ending {
 	return fsm.Ending{
 		Interrupted:  uint64(len(l.verdict.interrupted)),
 		Blameless:    l.shutdown.isUnplanned() && (hasOutsideCause || l.copy.hasCrashedOverDiscord()),
-		IsShortLived: crashedSoon && !l.copy.lingering.hasBegun() && state.Rules >= fsm.RulesHome,
-		IsLost:       l.shutdown.isUnplanned() && hasLostSupervisor && state.Rules >= fsm.RulesLostCopies,
+		IsShortLived: crashedSoon && !l.copy.lingering.hasBegun(),
+		IsLost:       l.shutdown.isUnplanned() && hasLostSupervisor,
 	}
 }
 

@@ -25,7 +25,7 @@ func (s *Survey) checkDisk(ctx context.Context) {
 	s.o.Cluster.View(func(state *fsm.State) {
 		if b := state.Bot(s.o.Settings.Bot); b != nil {
 			n, known := b.WorkerNode(self)
-			mayReport = known && state.Allows(fsm.KindReportDisk)
+			mayReport = known
 			wasFull = n.DiskIsFull
 		}
 	})

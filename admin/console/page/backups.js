@@ -31,7 +31,6 @@ function when(ms) {
 
 /** @param {NonNullable<Status['backups']>} known */
 function offMachines(known) {
-  if (known.unrecorded) return 'not recorded until the upgrade is finished'
   if (!known.off_machines_ms) return 'none'
   return [...when(known.off_machines_ms), known.off_machines_place === 's3' ? ', in S3' : ', on a computer']
 }

@@ -18,7 +18,7 @@
  * @property {{ id: string } | null} leader
  * @property {boolean} stale
  * @property {{ id: string, backups?: { every_ms: number, last_ms?: number, failed?: string } }[]} nodes
- * @property {{ newest_ms: number, off_machines_ms: number, off_machines_place?: string, unrecorded?: true }} [backups]
+ * @property {{ newest_ms: number, off_machines_ms: number, off_machines_place?: string }} [backups]
  * @property {Bot[]} bots
  * @property {{ bot: string, id: number, total: number, owner: string, state: string }[]} shards
  *

@@ -26,7 +26,7 @@ type chainState struct {
 // mayChain reports whether a transaction may be a link, or the predecessor of one. The state checks ranges only by
 // their versions, which aren't known before the predecessors are applied.
 func (t *Txn) mayChain() bool {
-	return len(t.ranges)+len(t.deletedPrefixes) == 0 && t.d.rules() >= fsm.RulesChains
+	return len(t.ranges)+len(t.deletedPrefixes) == 0
 }
 
 // blocker returns a transaction that t has to wait for. If there is none, it has found t's predecessors in its chain.

@@ -30,8 +30,8 @@ var counters = map[string]handler{
 }
 
 // farStages returns nodes that share a store, and whose commits take farCommit.
-func farStages(t *testing.T, rules uint64, nodes int, h handler) (stages []*stage) {
-	l := ledgerUnder(t, rules)
+func farStages(t *testing.T, nodes int, h handler) (stages []*stage) {
+	l := newLedger(t)
 	l.m.Strict = false
 	for range nodes {
 		s := stageOn(l, 0, map[string]handler{"h": h})
@@ -76,28 +76,18 @@ func stream(t *testing.T, stages []*stage, perSecond ...int) (longest time.Durat
 func TestChainSharesItsRoundTrips(t *testing.T) {
 	for name, h := range counters {
 		synctest.Test(t, func(t *testing.T) {
-			if longest := stream(t, farStages(t, fsm.KnownRules, 1, h), 500); longest != farCommit {
+			if longest := stream(t, farStages(t, 1, h), 500); longest != farCommit {
 				t.Errorf("%s: a commit took %v", name, longest)
 			}
 		})
 	}
 }
 
-// The stage fails on a commit that the state refuses for its rules.
-func TestNoChainUnderHeldRules(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		stages := farStages(t, fsm.RulesChains-1, 1, counters["increment"])
-		if longest := stream(t, stages, 100); longest < 10*farCommit {
-			t.Errorf("the slowest of 50 commits took only %v", longest)
-		}
-	})
-}
-
 // Without turns, the first node's chain would keep the others from committing for as long as it lasts.
 func TestChainStarvesNoOtherNode(t *testing.T) {
 	for name, h := range counters {
 		synctest.Test(t, func(t *testing.T) {
-			if longest := stream(t, farStages(t, fsm.KnownRules, 3, h), 300, 20, 20); longest > 10*farCommit {
+			if longest := stream(t, farStages(t, 3, h), 300, 20, 20); longest > 10*farCommit {
 				t.Errorf("%s: a commit took %v", name, longest)
 			}
 		})
@@ -108,7 +98,7 @@ func TestChainStarvesNoOtherNode(t *testing.T) {
 func TestNodesTakeTurns(t *testing.T) {
 	for name, h := range counters {
 		synctest.Test(t, func(t *testing.T) {
-			stages := farStages(t, fsm.KnownRules, 3, h)
+			stages := farStages(t, 3, h)
 			longest := stream(t, stages, 100, 100, 100)
 			var tooEarly int64
 			for _, s := range stages {
@@ -125,7 +115,7 @@ func TestNodesTakeTurns(t *testing.T) {
 func TestChainOutlastsLostProposals(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var s *stage
-		s = farStages(t, fsm.KnownRules, 1, func(c *call) error {
+		s = farStages(t, 1, func(c *call) error {
 			if err := counters["increment"](c); err != nil {
 				return err
 			}
@@ -141,7 +131,7 @@ func TestChainOutlastsLostProposals(t *testing.T) {
 
 func TestWritesWaitOnlyOnceForASlowClaim(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		stages := farStages(t, fsm.KnownRules, 2, counters["increment"])
+		stages := farStages(t, 2, counters["increment"])
 		s := stages[0]
 		slow := s.entryAt(stages[1].node)
 		s.apply(&fsm.Done{

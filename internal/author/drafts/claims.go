@@ -65,7 +65,7 @@ func (t *Txn) claimOutcome(key string) shard.Outcome {
 func (t *Txn) claimAhead() (fsm.KeyClaim, *claimWait) {
 	d := t.d
 	holdsUpOthers := t.queued && (t.committing || t.isAwaited)
-	if holdsUpOthers || d.rules() < fsm.RulesChains {
+	if holdsUpOthers {
 		return fsm.KeyClaim{}, nil
 	}
 	var ahead []fsm.KeyClaim

@@ -84,9 +84,8 @@ func (t *Txn) prepareCommit() (out shard.Outcome, first *predecessor, ok bool) {
 	}
 	out = shard.Outcome{Again: t.afterConflict, End: t.end, Proposed: t.markProposed}
 	out.Link.After = t.unfinishedPredecessors()
-	withLowerBounds := len(t.ranges) > 0 && d.rules() >= fsm.RulesRanges
 	d.state(func(b *fsm.Bot) {
-		out.Ranges = t.rangeChecksums(b, withLowerBounds)
+		out.Ranges = t.rangeChecksums(b)
 		ok = d.unchanged(b, t, func(string) bool { return false })
 		for _, key := range t.keys() {
 			was, depends := t.readOf(key)

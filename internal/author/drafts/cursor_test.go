@@ -71,36 +71,33 @@ func TestRangeConflictsOnlyOverWhatWasRead(t *testing.T) {
 		reverse bool
 		n       int
 		hit     string // the keys whose change is a conflict
-		earlier string // under rules 6
 	}{
-		{n: 2, hit: "1234", earlier: "1234"},
-		{from: "3", n: 2, hit: "3456", earlier: "123456"},
-		{from: "7", n: 2, hit: "789", earlier: "123456789"},
-		{reverse: true, n: 2, hit: "6789", earlier: "123456789"},
-		{from: "5", reverse: true, n: 1, hit: "45", earlier: "12345"},
+		{n: 2, hit: "1234"},
+		{from: "3", n: 2, hit: "3456"},
+		{from: "7", n: 2, hit: "789"},
+		{reverse: true, n: 2, hit: "6789"},
+		{from: "5", reverse: true, n: 1, hit: "45"},
 	} {
-		for rules, want := range map[uint64]string{fsm.RulesRanges: c.hit, fsm.RulesRanges - 1: c.earlier} {
-			got := ""
-			for _, changed := range "123456789" {
-				l := ledgerUnder(t, rules)
-				for _, key := range "2468" {
-					l.write(fsm.KVChange{Key: string(key), Value: []byte("v")})
-				}
-				kv, r := l.kv(), fsm.KVRange{From: c.from}
-				if c.reverse {
-					r = fsm.KVRange{To: c.from}
-				}
-				first(c.n, kv.Range(r, c.reverse))
-				kv.finish()
-				out, _ := kv.settle(t.Context())
-				l.write(fsm.KVChange{Key: string(changed), Value: []byte("w")})
-				if code := l.done(kv.entry, out).Code; code != fsm.OK {
-					got += string(changed)
-				}
+		got := ""
+		for _, changed := range "123456789" {
+			l := newLedger(t)
+			for _, key := range "2468" {
+				l.write(fsm.KVChange{Key: string(key), Value: []byte("v")})
 			}
-			if got != want {
-				t.Errorf("rules %d, %+v: conflicts with %s", rules, c, got)
+			kv, r := l.kv(), fsm.KVRange{From: c.from}
+			if c.reverse {
+				r = fsm.KVRange{To: c.from}
 			}
+			first(c.n, kv.Range(r, c.reverse))
+			kv.finish()
+			out, _ := kv.settle(t.Context())
+			l.write(fsm.KVChange{Key: string(changed), Value: []byte("w")})
+			if code := l.done(kv.entry, out).Code; code != fsm.OK {
+				got += string(changed)
+			}
+		}
+		if got != c.hit {
+			t.Errorf("%+v: conflicts with %s", c, got)
 		}
 	}
 }
@@ -274,7 +271,7 @@ func TestRankingHasNoConflicts(t *testing.T) {
 
 // BenchmarkOf100000 times a read and its whole commit, without Raft.
 func BenchmarkOf100000(b *testing.B) {
-	l := ledgerUnder(b, fsm.KnownRules)
+	l := newLedger(b)
 	l.fill(100_000)
 	l.apply(&fsm.Tick{Bot: "default", Name: "h", Due: 1}) // a schedule's first tick makes no entry
 	for name, read := range map[string]func(*Txn){

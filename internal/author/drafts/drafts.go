@@ -27,7 +27,6 @@ const blockLimit = 5 * time.Second
 type Drafts struct {
 	state      func(f func(*fsm.Bot)) // calls f with the state of this node
 	changed    func() <-chan struct{} // closed at the next change of the state
-	rules      func() uint64          // the rules in force
 	generation func() uint64          // the state's generation, which each restore changes
 	now        func() time.Time
 	wall       func() time.Time // the clock by which keys expire
@@ -55,8 +54,6 @@ type Node struct {
 	State func(f func(*fsm.Bot))
 	// Changed returns a channel that is closed at the state's next change.
 	Changed func() <-chan struct{}
-	// Rules returns the rules in force.
-	Rules func() uint64
 	// Generation returns the state's generation, which each restore changes.
 	Generation func() uint64
 	// Wall is the clock by which keys expire.
@@ -66,7 +63,7 @@ type Node struct {
 // New returns the drafts of a node.
 func New(n Node) *Drafts {
 	return &Drafts{
-		state: n.State, changed: n.Changed, rules: n.Rules, generation: n.Generation,
+		state: n.State, changed: n.Changed, generation: n.Generation,
 		now: time.Now, wall: n.Wall, blockLimit: blockLimit,
 		queues: make(map[string]*keyQueue), index: newKeySet(), locks: make(map[string]*keyLock), reruns: newReruns(),
 		turns: make(map[string]*recomputeTurns),

@@ -72,10 +72,11 @@ func TestHandlerIsPendingAgainAfterItsCommit(t *testing.T) {
 // A transaction that waits for this node to apply a commit runs again when a restore undoes that commit.
 func TestRestoreEndsTheWaitForACommit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := ledgerUnder(t, fsm.RulesChains-1) // a link wouldn't wait
+		l := newLedger(t)
 		_, first := l.increment(l.entry())
 		mustSettle(t, first).End(true)
-		_, second := l.increment(l.entry())
+		txn, second := l.increment(l.entry())
+		txn.deletedPrefixes = []string{"other/"} // so that it can't be a link, which wouldn't wait
 		time.AfterFunc(time.Second, func() { l.apply(&fsm.Renew{Generation: 2}) })
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()

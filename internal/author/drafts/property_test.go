@@ -248,7 +248,6 @@ func TestCommittedHandlersHaveAnOrder(t *testing.T) {
 	for name, tt := range map[string]struct {
 		nodes, keys, phases, writes int
 		lists, ranges, faults       bool
-		rules                       uint64 // 0 for the newest
 		loseEvery                   int64
 		repeats                     float64 // of requests, at most, for each that is needed
 	}{
@@ -261,8 +260,6 @@ func TestCommittedHandlersHaveAnOrder(t *testing.T) {
 		"ranges":            {nodes: 1, keys: 3, phases: 1, ranges: true, repeats: 0.1},
 		"ranges and faults": {nodes: 2, keys: 4, phases: 2, writes: 10, ranges: true, faults: true, repeats: 4},
 		"lost proposals":    {nodes: 2, keys: 3, phases: 2, writes: 10, faults: true, loseEvery: 5, repeats: 4},
-		"rules 11":          {nodes: 2, keys: 3, phases: 2, writes: 10, rules: 11, repeats: 3},
-		"ranges, rules 6":   {nodes: 2, keys: 4, phases: 1, writes: 10, ranges: true, rules: 6, repeats: 3},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var total struct{ needed, sent int } // requests
@@ -270,7 +267,7 @@ func TestCommittedHandlersHaveAnOrder(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					x := &chaos{t: t, keys: tt.keys, phases: tt.phases}
 					x.lists, x.ranges, x.faults = tt.lists, tt.ranges, tt.faults
-					l := ledgerUnder(t, cmp.Or(tt.rules, fsm.KnownRules))
+					l := newLedger(t)
 					l.m.Strict = false
 					for i := range tt.nodes {
 						x.nodes = append(x.nodes, stageOn(l, time.Duration(i)*4*time.Millisecond, map[string]handler{"h": x.handler(i, seed)}))

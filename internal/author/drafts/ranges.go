@@ -48,15 +48,10 @@ func (d *Drafts) joinRanges(t *Txn) {
 	}
 }
 
-// rangeChecksums returns the checksums by which the log verifies a transaction's range reads. Without withLowerBounds,
-// each checksum covers its prefix from the start, as earlier rules of the cluster require. That causes more conflicts,
-// but misses none.
-func (t *Txn) rangeChecksums(b *fsm.Bot, withLowerBounds bool) (out []fsm.KVRange) {
+// rangeChecksums returns the checksums by which the log verifies a transaction's range reads.
+func (t *Txn) rangeChecksums(b *fsm.Bot) (out []fsm.KVRange) {
 	for _, s := range t.ranges {
 		r := s.KVRange
-		if !withLowerBounds {
-			r.From = ""
-		}
 		var sum fsm.RangeSum
 		for key, i := range b.KVWalk(r, false) {
 			sum.Add(key, i.Version)

@@ -56,10 +56,8 @@ func (x *chaos) actOnRange(r *rand.Rand, kv *Txn, s *script) {
 		x.loop(r, kv, s)
 	case 4:
 		prefix := []string{"k", "k1", fsm.RankingPrefix("k")}[r.IntN(3)]
-		if kv.d.rules() >= fsm.RulesRanges {
-			_ = kv.Change(fsm.KVChange{Key: prefix, DeletePrefix: true})
-			s.wrote(func(m model) { m.deletePrefix(prefix) })
-		}
+		_ = kv.Change(fsm.KVChange{Key: prefix, DeletePrefix: true})
+		s.wrote(func(m model) { m.deletePrefix(prefix) })
 	case 5, 6:
 		_ = kv.Add(key, n)
 		s.wrote(func(m model) { m[key] += n })

@@ -79,17 +79,15 @@ func draftsOn(m *fsm.Machine) *Drafts {
 		m.View(func(_ uint64, s *fsm.State) { generation = s.Generation })
 		return generation
 	}
-	return New(Node{State: state, Changed: m.Changed, Rules: m.Rules, Generation: generation, Wall: time.Now})
+	return New(Node{State: state, Changed: m.Changed, Generation: generation, Wall: time.Now})
 }
 
-func newLedger(t *testing.T) *ledger { return ledgerUnder(t, fsm.KnownRules) }
-
-func ledgerUnder(t testing.TB, rules uint64) *ledger {
+func newLedger(t testing.TB) *ledger {
 	l := &ledger{t: t, m: fsm.NewMachine()}
 	l.drafts = draftsOn(l.m)
 	l.m.Strict = true
 	joe := fsm.NodeRef{ID: "joe", Inc: 1}
-	l.apply(&fsm.Rules{N: rules})
+	l.apply(&fsm.Rules{N: fsm.KnownRules})
 	l.apply(&fsm.Up{Node: joe})
 	l.apply(&fsm.Configure{Bot: "default", Config: []byte("{}")})
 	l.apply(&fsm.Layout{Bot: "default", Total: 1})

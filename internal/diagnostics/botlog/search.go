@@ -57,7 +57,7 @@ type Result struct {
 	Removed Removal `json:"removed,omitzero"`
 	// DroppedAt is the time of the first line of kind Dropped that Query.Grep has left out, or 0.
 	DroppedAt int64 `json:"dropped_at,omitempty"`
-	// KnowsUntil is false in the answer of an earlier version, which ignores Until and the context.
+	// KnowsUntil is always true. Only nodes of version 0.5 read it.
 	KnowsUntil bool `json:"knows_until,omitempty"`
 }
 

@@ -74,7 +74,9 @@ var Kinds = map[string]Kind{
 	"rest_stopped":            Fault,
 	"route_broken":            Fault,
 	"rules_held":              Advisory,
+	"rules_hold_too_old":      Note,
 	"rules_not_held":          Note,
+	"rules_too_old":           Fault,
 	"runtimes_differ":         Note,
 	"schedule_ahead":          Fault,
 	"second_cluster":          Fault,
@@ -113,3 +115,7 @@ var Kinds = map[string]Kind{
 	"worker_standby_unsafe":   Advisory,
 	"worker_state_files":      Advisory,
 }
+
+// HintOldRules is the step for a cluster whose data format is older than that of the last release.
+const HintOldRules = "first upgrade all nodes to botnode 0.5 and run `botnode upgrade finalize`, " +
+	"or stop all nodes and start them with this version"

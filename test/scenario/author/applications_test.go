@@ -11,11 +11,8 @@ import (
 
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/botnodetest"
-	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/testkit/simbot"
 	"github.com/botnode/botnode/internal/testkit/simtest"
-	"github.com/botnode/botnode/node"
 )
 
 const reviewTime = 40 * 24 * time.Hour
@@ -71,19 +68,6 @@ func TestQuestionsToAnyoneStayOpenTogether(t *testing.T) {
 			tb.Click("ada").ExpectContains("no longer available")
 		})
 	}
-}
-
-// TestQuestionsKeepTheirKeyForOlderNodes, which look for no other.
-func TestQuestionsKeepTheirKeyForOlderNodes(t *testing.T) {
-	simtest.Run(t, func(t *testing.T) {
-		c := start(t, reviewer(), setup{tune: func(o *node.Options) { o.HoldRules = 7 }})
-		asked, err := c.interact(sim.Interact{Name: "apply"}).Answer(c.ctx)
-		must(t, err)
-		key := fsm.TimerKey("botnode.question", fmt.Sprint(asked.Channel, "/0"))
-		if read(c, func(b *fsm.Bot) uint64 { return b.KVRead(key).Version }) == 0 {
-			t.Errorf("the store lacks %s", key)
-		}
-	})
 }
 
 func TestOnAnswerWithRequires(t *testing.T) {

@@ -12,7 +12,6 @@ import (
 	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/wait"
-	"github.com/botnode/botnode/node"
 )
 
 func withCommand(f func(*botnode.Interaction) error, opts ...botnode.Option) func() *botnode.Bot {
@@ -119,21 +118,5 @@ func TestRetryAfterKeepsTheResultOfAnInnerStep(t *testing.T) {
 		}), setup{})
 		c.ask()
 		c.wantPosted("1 submits, 3 polls, attempt 1")
-	})
-}
-
-func TestRetryAfterShowsNothingTwiceUnderOlderRules(t *testing.T) {
-	simtest.Run(t, func(t *testing.T) {
-		var calls atomic.Int64
-		c := start(t, askedBy(func(c *botnode.Context) error {
-			return inStep(c, "pay", func() error {
-				if err := c.Reply("paying"); err != nil || calls.Add(1) == 3 {
-					return err
-				}
-				return botnode.RetryAfter(errConflict, time.Second)
-			})
-		}), setup{tune: func(o *node.Options) { o.HoldRules = 8 }})
-		c.ask()
-		c.wantPosted("paying")
 	})
 }

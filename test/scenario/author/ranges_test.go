@@ -16,7 +16,6 @@ import (
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/untyped"
 	"github.com/botnode/botnode/internal/testkit/wait"
-	"github.com/botnode/botnode/node"
 )
 
 // telling registers a command that announces what f returns.
@@ -162,32 +161,24 @@ func TestRankingAndItsDeletionOutliveTheLeader(t *testing.T) {
 	})
 }
 
-// Under rules 6 the keys go one by one. Under the newest, the leader sweeps what one entry has left.
+// The leader sweeps what one entry has left.
 func TestDeletedPrefixLeavesNoKeys(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
-		for rules, members := range map[uint64]snowflake.ID{fsm.OldestHeldRules: 3, fsm.KnownRules: 1000} {
-			c := start(t, botnode.New, setup{tune: func(o *node.Options) { o.HoldRules = rules }})
-			n := c.Node("joe")
-			wait.Until(t, "the rules are in force", func() (ok bool) {
-				n.View(func(s *fsm.State) { ok = s.Rules == rules })
-				return ok
-			})
-			store := c.bot.Store(c.ctx)
-			var changes []fsm.KVChange
-			for id := range members {
-				changes = append(changes, fsm.KVChange{Key: fsm.RankingKey("xp", uint64(id)), Add: 1})
-			}
-			err := errors.Join(store.Ranking("xp").Add(1, 1), store.Ranking("xp").Set(2, 0))
-			if rules >= fsm.RulesRanges {
-				err = errors.Join(err, n.WriteKeys(c.ctx, "default", changes))
-			}
-			must(t, errors.Join(err, store.Put("kept", nil), store.Ranking("xp").Clear()))
-			if got := keysOf(store.Range(botnode.Range{})); got != "[kept] <nil>" {
-				t.Errorf("rules %d: %s", rules, got)
-			}
-			wait.Until(t, "the keys are swept", func() bool {
-				return read(c, func(b *fsm.Bot) bool { return !b.Sweeping() && b.KeyCount() < 10 })
-			})
+		c := start(t, botnode.New, setup{})
+		n := c.Node("joe")
+		store := c.bot.Store(c.ctx)
+		var changes []fsm.KVChange
+		for id := range snowflake.ID(1000) {
+			changes = append(changes, fsm.KVChange{Key: fsm.RankingKey("xp", uint64(id)), Add: 1})
 		}
+		err := errors.Join(store.Ranking("xp").Add(1, 1), store.Ranking("xp").Set(2, 0))
+		err = errors.Join(err, n.WriteKeys(c.ctx, "default", changes))
+		must(t, errors.Join(err, store.Put("kept", nil), store.Ranking("xp").Clear()))
+		if got := keysOf(store.Range(botnode.Range{})); got != "[kept] <nil>" {
+			t.Errorf("the keys are %s", got)
+		}
+		wait.Until(t, "the keys are swept", func() bool {
+			return read(c, func(b *fsm.Bot) bool { return !b.Sweeping() && b.KeyCount() < 10 })
+		})
 	})
 }

@@ -12,13 +12,10 @@ import (
 
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/botnodetest"
-	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/testkit/simbot"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/untyped"
-	"github.com/botnode/botnode/internal/testkit/wait"
-	"github.com/botnode/botnode/node"
 )
 
 // act is one thing that a handler does.
@@ -396,30 +393,6 @@ func TestAnnouncedFilesHaveALimit(t *testing.T) {
 		}))
 		if files := tb.Command("do", nil).Message().Attachments; len(files) != 1 || files[0].Size != 128<<10 {
 			t.Errorf("files: %+v", files)
-		}
-	})
-}
-
-// TestNewAnnouncementsAreSentAtOnceDuringAnUpgrade: an older node couldn't read them from the store.
-func TestNewAnnouncementsAreSentAtOnceDuringAnUpgrade(t *testing.T) {
-	simtest.Run(t, func(t *testing.T) {
-		for want, result := range map[string]error{
-			"no":              botnode.UserError("no"),
-			"Something went ": botnode.Final(errors.New("broken")),
-		} {
-			c := start(t, doBot(func(i *botnode.Interaction) error {
-				file := botnode.Text("a").AddFile("a.txt", "", strings.NewReader("tea"))
-				if err := i.AnnounceMessage(file); err != nil {
-					return err
-				}
-				return result
-			}), setup{tune: func(o *node.Options) { o.HoldRules = 6 }})
-			c.interact(sim.Interact{Name: "do"})
-			wait.Until(t, "both are sent", func() bool { return len(c.sim.Ledger().Posted()) == 2 })
-			p := c.sim.Ledger().Posted()
-			if p[0].Content != "a" || !strings.HasPrefix(p[1].Content, want) || p[1].Flags != 64 {
-				t.Errorf("sent: %+v", p)
-			}
 		}
 	})
 }

@@ -16,12 +16,9 @@ import (
 	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/botnodetest"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/testkit/simbot"
 	"github.com/botnode/botnode/internal/testkit/simtest"
-	"github.com/botnode/botnode/internal/testkit/wait"
-	"github.com/botnode/botnode/node"
 )
 
 var errOnceMore = errors.New("once more")
@@ -154,33 +151,6 @@ func TestStepLeavesTheHandlersRandomNumbers(t *testing.T) {
 		if len(drawn) != 2 || drawn[0] != drawn[1] {
 			t.Errorf("the runs have drawn %v", drawn)
 		}
-	})
-}
-
-// Under rules 8 the requests have the names that version 0.2b gives them.
-func TestEventFromBeforeAnUpgradeKeepsItsNames(t *testing.T) {
-	simtest.Run(t, func(t *testing.T) {
-		var inside atomic.Bool
-		upgraded := make(chan struct{})
-		c := start(t, askedBy(func(c *botnode.Context) error {
-			err := inStep(c, "picture", func() error {
-				err := c.Reply("picture")
-				inside.Store(true)
-				<-upgraded
-				return errors.Join(err, failFirstAttempt(c))
-			})
-			if err != nil {
-				return err
-			}
-			return c.Reply("receipt")
-		}), setup{tune: func(o *node.Options) { o.HoldRules = 8 }})
-		c.ask()
-		wait.Until(t, "the picture is sent", inside.Load)
-		_, n := c.leader()
-		_, err := n.Change(c.ctx, func(*fsm.State) (fsm.Command, error) { return &fsm.Rules{N: fsm.KnownRules}, nil })
-		close(upgraded)
-		must(t, err)
-		c.wantPosted("picture", "receipt")
 	})
 }
 

@@ -15,7 +15,6 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/testkit/simbot"
 	"github.com/botnode/botnode/internal/testkit/simtest"
-	"github.com/botnode/botnode/node"
 )
 
 // hookBots are the processes of a bot that posts a message for each web hook, and for each /hook.
@@ -98,11 +97,6 @@ func TestRefusedTimerOnceLeavesNothing(t *testing.T) {
 		must(t, h.post.After(store, time.Hour, 1, valid, botnode.TimerKey("k")))
 		if pending, err := h.post.Pending(store, ""); len(pending) != 1 || pending[0].Key != "k" {
 			t.Errorf("pending: %v, %v", pending, err)
-		}
-
-		c = start(t, h.newBot, setup{tune: func(o *node.Options) { o.HoldRules = fsm.RulesWriteAlso - 1 }})
-		if err := h.post.After(c.bot.Store(c.ctx), 0, 1, valid); !errors.Is(err, botnode.ErrNotYet) {
-			t.Errorf("under older rules: %v", err)
 		}
 	})
 }
