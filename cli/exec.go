@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"runtime"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -85,10 +84,6 @@ func (s *execSession) start(ctx context.Context, o api.ExecOptions) (err error) 
 	if errors.Is(err, errs.ErrUnauthorized) {
 		return errs.WithHint(fmt.Errorf("%w; this command needs one with the deploy right", errs.ErrUnauthorized),
 			access.HintDeploy)
-	}
-	if errors.Is(err, errs.ErrBadRequest) && strings.Contains(err.Error(), `unknown field "release"`) {
-		return errs.WithHint(fmt.Errorf("%w: the node's botnode is too old for --release", errs.ErrRefused),
-			"upgrade all nodes")
 	}
 	if err != nil {
 		return err

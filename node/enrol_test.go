@@ -187,15 +187,6 @@ func TestAnIDIsFreeOnlyAfterItsLease(t *testing.T) {
 	})
 }
 
-// TestAnOlderLeaderFreesNoID: it doesn't know the request "down", so the operator has to remove the node.
-func TestAnOlderLeaderFreesNoID(t *testing.T) {
-	simtest.Run(t, func(t *testing.T) {
-		l, _, enrol := unheardThird(t)
-		l.Node("node1").KnowNoRequests()
-		wantRefusal(t, enrol("node2"), errs.ErrRefused, "counts as running", "`botnode node remove node3`")
-	})
-}
-
 // TestANodeWithoutItsKeysDoesNotSpeakPlainly loses the keys of a node on
 // loopback, where TLS isn't the default, with and without a snapshot: it ends as
 // soon as it sees that its cluster has TLS.

@@ -116,7 +116,6 @@ func (c *Client) DeadLetter(ctx context.Context, pos uint64, retry bool) error {
 }
 
 // AllDeadLetters asks the node to retry or drop all of the bot's dead letters, or only a handler's if handler isn't "".
-// A node that is too old for this request returns ErrNotFound.
 func (c *Client) AllDeadLetters(ctx context.Context, handler string, retry bool) (out DeadLetterCounts, err error) {
 	r := call{method: http.MethodPost, path: "/v1/dead-letters/drop"}
 	if retry {

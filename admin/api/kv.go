@@ -170,8 +170,7 @@ func (c *Client) writeKV(
 }
 
 // CopyKVs is CopyKV for up to MaxKVImport items, whose keys and values have at most 512 KiB in all. It writes all items
-// or none. A node that is too old for this request returns ErrNotFound. A cluster whose rules version is below 7
-// returns ErrRefused.
+// or none.
 func (c *Client) CopyKVs(ctx context.Context, items []KVItem) error {
 	body := []byte{'['}
 	for i, it := range items {

@@ -1,5 +1,5 @@
 // Package deployphase (not public API) says how far a deploy or a rollback has got. A node puts the phase into its list
-// of releases. `botnode deploy` computes it from the list of a node that is too old to do so.
+// of releases.
 package deployphase
 
 import (

@@ -32,11 +32,7 @@ func (m *Member) FreeID(ctx context.Context, id, addr, cluster string) error {
 		return nil
 	}
 	_, err := m.o.Peers.AskLeader(ctx, peers.Request{Kind: "down", ID: id, Incarnation: last.Inc})
-	switch {
-	case peers.UnknownKind(err):
-		return errs.WithHint(fmt.Errorf("%w: a node with that id counts as running", errs.ErrRefused),
-			"if it is gone, run `botnode node remove "+id+"` first")
-	case err != nil:
+	if err != nil {
 		return errs.WithHint(err, hint)
 	}
 	return nil

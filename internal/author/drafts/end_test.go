@@ -75,8 +75,11 @@ func TestRestoreEndsTheWaitForACommit(t *testing.T) {
 		l := newLedger(t)
 		_, first := l.increment(l.entry())
 		mustSettle(t, first).End(true)
-		txn, second := l.increment(l.entry())
-		txn.deletedPrefixes = []string{"other/"} // so that it can't be a link, which wouldn't wait
+		second, _ := l.drafts.Handle(t.Context(), l.entry(), "h", func(kv *Txn) shard.Outcome {
+			_, err := kv.Increment("n", 1)
+			// With this change it can't be a link, which wouldn't wait.
+			return shard.Outcome{Err: errors.Join(err, kv.Change(fsm.KVChange{Key: "other/", DeletePrefix: true}))}
+		})
 		time.AfterFunc(time.Second, func() { l.apply(&fsm.Renew{Generation: 2}) })
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()

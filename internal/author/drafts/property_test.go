@@ -1,7 +1,6 @@
 package drafts
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
