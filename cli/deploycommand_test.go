@@ -88,37 +88,6 @@ func TestLaterDeploysKeepTheReinstallOfTheCurrentRelease(t *testing.T) {
 	})
 }
 
-func onHeldDeployBed(t *testing.T, test func(*deployBed)) {
-	onWorkerBed(t, fsm.RulesReleaseCommand-1, func(w *workerBed) {
-		b := withDeployToken(w)
-		b.acceptDeploys(fsm.WorkerSetup{NeedsRelease: true})
-		b.offer(1)
-		test(b)
-	})
-}
-
-// olderHost answers without the fields that a node of rules 9 lacks.
-type olderHost struct{ Host }
-
-func (h olderHost) RoundTrip(r *http.Request) (*http.Response, error) {
-	res, err := h.Host.RoundTrip(r)
-	if err != nil || !strings.Contains(r.URL.Path, "/releases") {
-		return res, err
-	}
-	defer res.Body.Close()
-	var fields map[string]json.RawMessage
-	if err := json.NewDecoder(res.Body).Decode(&fields); err != nil {
-		return nil, err
-	}
-	for _, name := range []string{"phase", "command", "rules"} {
-		delete(fields, name)
-	}
-	body, err := json.Marshal(fields)
-	older := *res
-	older.Body = io.NopCloser(bytes.NewReader(body))
-	return &older, err
-}
-
 func TestAFirstDeployOfACheckoutSaysThatGitPullEnds(t *testing.T) {
 	dir := t.TempDir()
 	writeInto(t, dir, "bot.js=1")

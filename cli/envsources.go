@@ -36,15 +36,12 @@ func overriddenText(names []string, local string) (what, cure string) {
 	return what, cure
 }
 
-// readEnv returns the cluster's variables. A cluster that is too old for variables has none.
+// readEnv returns the cluster's variables.
 func (n *anyNode) readEnv(ctx context.Context) (env api.Env, err error) {
 	err = n.ask(ctx, func(ctx context.Context, c *api.Client) (err error) {
 		env, err = c.Env(ctx)
 		return err
 	})
-	if errors.Is(err, errs.ErrNotFound) {
-		return api.Env{}, nil
-	}
 	return env, err
 }
 

@@ -63,24 +63,6 @@ func TestLogsRefusesFlagsThatDoNotFit(t *testing.T) {
 	}
 }
 
-// olderLogs answers as a node does that takes only an age. It has a line for each of the last three days.
-func olderLogs(w http.ResponseWriter, r *http.Request) {
-	for _, name := range []string{"from_ms", "until_ms", "before", "after"} {
-		if r.URL.Query().Has(name) {
-			refuse(w, &errs.APIError{Status: 400, Code: "bad_request", Message: "unknown query parameter " + name})
-			return
-		}
-	}
-	since, _ := time.ParseDuration(r.FormValue("since"))
-	var page api.Logs
-	for i, text := range []string{"first", "second", "third"} {
-		if age := time.Duration(2-i) * 24 * time.Hour; since == 0 || age < since {
-			page.Lines = append(page.Lines, api.LogLine{AtMS: time.Now().Add(-age).UnixMilli(), Text: text})
-		}
-	}
-	reply(w, page)
-}
-
 func TestLogsSaysThatAFloodMayHideMatches(t *testing.T) {
 	page := api.Logs{Dropped: []api.DroppedLogs{{Node: "joe", Why: api.DroppedForRate, AtMS: 1}}}
 	_, _, errOut := runAgainst(t, answering(page), "", "logs", "--grep", "x")

@@ -34,8 +34,9 @@ func (f *facts) mayBeOnline() bool {
 	return f.cluster != nil && f.cluster.hasBotToken && !f.hasNoShards()
 }
 
-// finishesMove reports whether the bot is to be started after a run that has worked in advance.
-func (f *facts) finishesMove() bool {
+// startsPreparedBot reports whether this run is to start a bot that an earlier run has installed and kept offline,
+// because the old bot was still running then.
+func (f *facts) startsPreparedBot() bool {
 	waitsForStart := f.hasNoShards() || f.isStoppedForMove()
 	return f.bringsData() && !f.worksInAdvance() && waitsForStart
 }

@@ -12,8 +12,7 @@ import (
 )
 
 // The bot's command is written in the project file, and a deploy brings it to the cluster. A node's service has a
-// command too, which serves the releases that have none. Setup changes that one only under rules that are too old for
-// a release to have a command.
+// command too, which serves the releases that have none. Setup never changes that one.
 
 // currentCommand returns the command of the current release, or nil.
 func currentCommand(list *api.ReleaseList) []string {

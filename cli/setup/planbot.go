@@ -52,7 +52,7 @@ func (p *planner) planBot() {
 		p.note("leave the old bot running during these steps. After its stop, setup copies the data and starts the bot")
 		return
 	}
-	if p.finishesMove() {
+	if p.startsPreparedBot() {
 		p.add(step{action: startBot}, "connect to Discord, and start the bot")
 	}
 	p.add(step{action: saveBackup}, "save a backup in %s", p.known.BackupDir())
@@ -114,7 +114,7 @@ func (p *planner) planFirstDeploy() {
 	}
 	switch {
 	case p.isInstalledInAdvance():
-	case p.worksInAdvance(), p.finishesMove():
+	case p.worksInAdvance(), p.startsPreparedBot():
 		p.add(step{action: deployStopped}, "deploy this folder%s, without starting the bot", building)
 	default:
 		p.add(step{action: deployCode}, "deploy this folder%s", building)

@@ -80,7 +80,6 @@ func TestWhyMissing(t *testing.T) {
 	for want, r := range map[string]peers.Reply{
 		"is down":         {Err: peers.ErrDown},
 		"doesn't answer":  {Err: peers.ErrTimedOut},
-		"earlier version": {Err: errors.New(`received a request of unknown kind "logs"`)},
 		"--logs-keep":     {Answer: peers.Answer{Logs: &botlog.Result{Off: true}}},
 		"check its disk":  {Answer: peers.Answer{Logs: &botlog.Result{Damaged: true}}},
 	} {

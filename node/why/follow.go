@@ -36,7 +36,7 @@ func (e *Explainer) follow(ctx context.Context, bot string, events []*facts) []*
 	slices.Reverse(roots)
 	slices.Reverse(open)
 	for budget := maxTimerSearches; budget > 0 && len(open) > 0; {
-		open = slices.DeleteFunc(open, func(t *timer) bool { return t.Due.After(e.Now().Add(skew)) })
+		open = slices.DeleteFunc(open, func(t *timer) bool { return t.Due.After(e.Now().Add(discordClockSkew)) })
 		open = open[:min(len(open), budget)]
 		budget -= len(open)
 		p.add(e.searchTimers(ctx, bot, open))
@@ -56,7 +56,7 @@ func (e *Explainer) searchTimers(ctx context.Context, bot string, timers []*time
 	for i, t := range timers {
 		wg.Go(func() {
 			// Errors are ignored: the main search has reported the nodes that are missing, and an ended context.
-			result, _ := e.Search(ctx, story.Query{Bot: bot, Name: t.Name, Since: t.set.Add(-skew), Limit: maxFirings})
+			result, _ := e.Search(ctx, story.Query{Bot: bot, Name: t.Name, Since: t.set.Add(-discordClockSkew), Limit: maxFirings})
 			found[i] = result.Records
 		})
 	}
@@ -97,14 +97,14 @@ func (p *pool) attach(f *facts, depth int) (open []*timer) {
 	return open
 }
 
-// nodeSkew is what the clocks of two nodes may differ by.
-const nodeSkew = 2 * time.Second
+// nodeClockSkew is how far the clocks of two nodes may differ.
+const nodeClockSkew = 2 * time.Second
 
 // fire gives a timer the first firing of its name since the timer was due, and attaches what followed from that firing.
 // It returns the later timers whose firing isn't in the pool.
 func (p *pool) fire(t *timer) (open []*timer) {
 	for _, f := range p.byName[t.Name] {
-		sinceDue := f.Pos > t.after && !f.At.Before(t.Due.Add(-nodeSkew))
+		sinceDue := f.Pos > t.after && !f.At.Before(t.Due.Add(-nodeClockSkew))
 		if !sinceDue || p.taken[f.Key()] {
 			continue
 		}

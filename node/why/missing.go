@@ -52,7 +52,7 @@ func (env *environment) missing(found *search, since time.Time) []string {
 		}
 		newer := func(f *facts) bool { return expectsAnswer(f.Type) && f.At.After(g.Until) }
 		// A search of one day just touches the records that expire after one day, which isn't worth a sentence.
-		if slices.ContainsFunc(found.events, newer) || g.Until.Sub(since) <= skew {
+		if slices.ContainsFunc(found.events, newer) || g.Until.Sub(since) <= discordClockSkew {
 			continue
 		}
 		// Expiry has one sentence for all nodes, with the latest of their times.

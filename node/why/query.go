@@ -21,8 +21,8 @@ const (
 	defaultSince = 24 * time.Hour
 	// minSnowflake is below all of Discord's ids, and above all positions in a journal.
 	minSnowflake = 1 << 40
-	// skew is what the clocks of Discord and of the nodes may differ by.
-	skew = time.Minute
+	// discordClockSkew is how far Discord's clock may differ from a node's. It is also the margin of searches by time.
+	discordClockSkew = time.Minute
 	// maxRef bounds the bytes of a ref and of a command.
 	maxRef = 512
 )
@@ -61,7 +61,7 @@ func parse(bot string, q api.WhyQuery, now time.Time) (query, error) {
 	case q.Since > 0:
 		out.Since = now.Add(-q.Since)
 	case out.Message != 0:
-		out.Since = out.Message.Time().Add(-skew)
+		out.Since = out.Message.Time().Add(-discordClockSkew)
 	case out.Pos == 0:
 		out.Since = now.Add(-defaultSince)
 	}

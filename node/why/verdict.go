@@ -270,7 +270,7 @@ func (env *environment) unanswered(f *facts) api.Verdict {
 	case len(filters) == 0 && env.workerLacksIntent(f):
 		return missingIntent.suspect(hintProgramIntent,
 			"the worker doesn't ask for the intent that brings this %s", f.Type)
-	case !f.recorded() && env.now.Sub(f.At) < nodeSkew:
+	case !f.recorded() && env.now.Sub(f.At) < nodeClockSkew:
 		return unknown.say("repeat the search in a moment",
 			"the event is finished, but its records haven't been written yet")
 	case !f.recorded():

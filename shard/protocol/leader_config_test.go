@@ -1,6 +1,7 @@
 package protocol
 
 import (
+	"slices"
 	"fmt"
 	"testing"
 	"time"
@@ -25,108 +26,34 @@ func (b *leaderBench) intents(n int) {
 	b.apply(&fsm.Configure{Bot: testBot, Rev: b.rev(), Config: fmt.Appendf(nil, `{"intents":%d,"identify_reserve":5}`, n)})
 }
 
-// TestLeaderRenewsSessionsOneByOne changes the intents: a session after the
-// other is replaced, within the pace of identifies, and each waits for the READY
-// of the one before.
+// TestLeaderRenewsSessionsOneByOne changes the intents: a shard gets its successor only when the one before has its new
+// session.
 func TestLeaderRenewsSessionsOneByOne(t *testing.T) {
 	b := newLeaderBench(t, 3, "a", "b")
 	b.settle()
 	for k := range uint32(3) {
 		b.begin(k, fmt.Sprint("old", k))
 	}
-	if p := proposals[*fsm.Reidentify](b.settle()); len(p) > 0 {
+	if p := proposals[*fsm.Succession](b.settle()); len(p) > 0 {
 		t.Fatalf("with the right intents: %+v", p[0])
 	}
 	b.intents(1)
-	b.budget(b.settle(), 100)
-	var ended []uint32
-	last := Time(0)
-	for limit := b.now + time.Minute; len(ended) < 3 && b.now < limit; b.pass(200 * time.Millisecond) {
-		for _, p := range proposals[*fsm.Reidentify](b.settle()) {
-			k := p.Shard.Index
-			if last > 0 && b.now-last < b.l.Timing.Identify {
-				t.Errorf("two sessions ended %v apart: the second has to wait for its IDENTIFY", b.now-last)
-			}
-			ended = append(ended, k)
-			for range 5 {
-				if more := proposals[*fsm.Reidentify](b.settle()); len(more) > 0 {
-					t.Fatalf("shard %d loses its session while %d has none", more[0].Shard.Index, k)
-				}
-				b.pass(100 * time.Millisecond)
-			}
-			b.ask(k, uint64(len(ended)))
-			permits := proposals[*fsm.Permit](b.settle())
-			if len(permits) != 1 {
-				t.Fatalf("%d permits: the session was ended before its successor may begin", len(permits))
-			}
-			b.apply(&fsm.ReleasePermit{Bot: testBot, Shard: permits[0].Shard, Epoch: permits[0].Epoch, Key: permits[0].Key, Ask: permits[0].Ask})
-			b.begin(k, fmt.Sprint("new", k))
-			last = b.now
+	for k := range uint32(3) {
+		announced := proposals[*fsm.Succession](b.settle())
+		b.pass(time.Minute)
+		announced = append(announced, proposals[*fsm.Succession](b.settle())...)
+		if len(announced) != 1 || !slices.Equal(announced[0].Shards, []uint32{k}) {
+			t.Fatalf("in the turn of shard %d, the leader announces %+v", k, announced)
 		}
+		sh := b.shard(k)
+		b.apply(&fsm.Succeed{
+			Bot: testBot, Shard: sh.Key, To: sh.Key, Epoch: sh.Epoch, After: sh.Sessions, C: sh.C,
+			SID: fmt.Sprint("new", k), URL: "u", S: 1, Intents: 1,
+		})
 	}
-	if fmt.Sprint(ended) != "[0 1 2]" {
-		t.Fatalf("ended %v", ended)
-	}
-	b.m.View(func(_ uint64, s *fsm.State) {
-		for _, g := range s.Bot(testBot).Gaps {
-			if g.Kind != "planned" {
-				t.Errorf("%+v", g)
-			}
-		}
-		if n := s.Bot(testBot).GapCount; n != 3 {
-			t.Errorf("%d gap records", n)
-		}
-	})
 	b.pass(time.Minute)
-	if p := proposals[*fsm.Reidentify](b.settle()); len(p) > 0 {
+	if p := proposals[*fsm.Succession](b.settle()); len(p) > 0 {
 		t.Errorf("again: %+v", p[0])
-	}
-}
-
-// TestLeaderRenewsSessionsAfterTrouble: a shard that got no session and was disconnected holds
-// the change of intents up for as long as the next start has to wait, not for ever.
-func TestLeaderRenewsSessionsAfterTrouble(t *testing.T) {
-	b := newLeaderBench(t, 2, "a")
-	b.settle()
-	b.begin(1, "old")
-	b.settle()
-	b.outage(1, 10*time.Minute)
-	sh := b.shard(0)
-	b.apply(&fsm.Disconnect{Bot: testBot, Shard: sh.Key, Epoch: sh.Epoch})
-	b.intents(1)
-	b.budget(b.settle(), 100)
-	if p := proposals[*fsm.Reidentify](b.settle()); len(p) > 0 {
-		t.Fatalf("a session ends whose successor has to wait: %+v", p[0])
-	}
-	b.pass(b.l.Timing.Pause)
-	if p := proposals[*fsm.Reidentify](b.settle()); len(p) != 1 {
-		t.Errorf("%d sessions are replaced", len(p))
-	}
-}
-
-// TestLeaderKeepsSessionsWithoutBudget never ends a session that it couldn't
-// begin again.
-func TestLeaderKeepsSessionsWithoutBudget(t *testing.T) {
-	b := newLeaderBench(t, 1, "a")
-	b.settle()
-	b.begin(0, "old")
-	b.intents(1)
-	b.budget(b.settle(), 5)
-	asked := 0
-	for range 300 {
-		b.pass(200 * time.Millisecond)
-		out := b.settle()
-		if p := proposals[*fsm.Reidentify](out); len(p) > 0 {
-			t.Fatalf("%+v", p[0])
-		}
-		asked += b.budget(out, 5)
-	}
-	if asked < 2 || asked > 4 {
-		t.Errorf("the budget was read %d times in a minute", asked)
-	}
-	b.apply(&fsm.Budget{Bot: testBot, Budget: fsm.IdentifyBudget{Remaining: 1000, MaxConcurrency: 1}})
-	if len(proposals[*fsm.Reidentify](b.settle())) != 1 {
-		t.Error("with a new budget nothing happens")
 	}
 }
 
@@ -159,8 +86,8 @@ func (b *leaderBench) rev() (rev uint64) {
 	return rev
 }
 
-// TestLeaderEndsNoSessionWithAFullBacklog: its successor would have to wait for room.
-func TestLeaderEndsNoSessionWithAFullBacklog(t *testing.T) {
+// TestLeaderRenewsNoSessionWithAFullBacklog: its successor would have to wait for room.
+func TestLeaderRenewsNoSessionWithAFullBacklog(t *testing.T) {
 	b := newLeaderBench(t, 1, "a")
 	b.settle()
 	b.begin(0, "old") // its READY waits for a handler
@@ -168,14 +95,13 @@ func TestLeaderEndsNoSessionWithAFullBacklog(t *testing.T) {
 	b.intents(1)
 	for range 10 {
 		b.pass(time.Second)
-		if p := proposals[*fsm.Reidentify](b.settle()); len(p) > 0 {
+		if p := proposals[*fsm.Succession](b.settle()); len(p) > 0 {
 			t.Fatalf("%+v", p[0])
 		}
 	}
 	b.l.MaxBacklog = 1 << 30
-	b.budget(b.settle(), 100)
-	if p := proposals[*fsm.Reidentify](b.settle()); len(p) != 1 {
-		t.Errorf("with room: %d sessions are ended", len(p))
+	if p := proposals[*fsm.Succession](b.settle()); len(p) != 1 {
+		t.Errorf("with room: %d sessions get a successor", len(p))
 	}
 }
 

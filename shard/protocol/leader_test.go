@@ -23,6 +23,7 @@ func newLeaderBench(t *testing.T, shards uint32, nodes ...string) *leaderBench {
 	b := &leaderBench{t: t, m: fsm.NewMachine(), now: time.Hour}
 	b.apply(
 		&fsm.Init{ClusterID: "c"},
+		&fsm.Rules{N: fsm.OldestRules},
 		&fsm.Configure{Bot: testBot, Config: []byte(`{"identify_reserve":0}`)},
 		&fsm.Layout{Bot: testBot, Total: shards, To: shards - 1},
 		&fsm.Interests{Bot: testBot, List: []fsm.Interest{{Type: "READY", Handlers: []string{"h"}}}},
@@ -283,83 +284,17 @@ func TestLeaderPlannedMoveLeavesEntriesAndAdoptsLateOnes(t *testing.T) {
 	for b.oldest(0) != to {
 		b.pass(200 * time.Millisecond)
 		b.settle()
-		if b.now > moved+2*b.l.Timing.Drain {
+		if b.now > moved+lifeOfInteraction+time.Second {
 			t.Fatal("what the old owner doesn't finish is never adopted")
 		}
 	}
-	if took := b.now - moved; took < b.l.Timing.Drain {
+	if took := b.now - moved; took < lifeOfInteraction {
 		t.Errorf("adopted after %v", took)
 	}
 }
 
-// A deferred handler outlasts the usual time of a move, unless its node is to stop.
-func TestLeaderPlannedMoveWaitsForAnInteraction(t *testing.T) {
-	for drained, want := range map[bool]time.Duration{false: 15 * time.Minute, true: 30 * time.Second} {
-		b := newLeaderBench(t, 1, "a", "b")
-		b.settle()
-		b.session(0)
-		sh := b.shard(0)
-		const event = "INTERACTION_CREATE"
-		b.apply(&fsm.Interests{Bot: testBot, Rev: 1, List: []fsm.Interest{{Type: event, Handlers: []string{"h"}}}},
-			&fsm.Events{
-				Bot: testBot, Shard: sh.Key, Epoch: sh.Epoch, SID: "s", Prev: 1,
-				Evs: []fsm.Event{{S: 2, Type: event, Raw: []byte(`{}`)}},
-			})
-		to := other(b, sh.Owner)
-		b.pin(0, to.ID)
-		b.settle()
-		b.l.Prepared(testBot, sh.Key, sh.Epoch+1)
-		b.settle()
-		b.apply(&fsm.Drain{ID: sh.Owner.ID, On: drained})
-		moved := b.now
-		for b.oldest(0) != to && b.now < moved+time.Hour {
-			b.pass(200 * time.Millisecond)
-			b.settle()
-		}
-		if took := b.now - moved; took < want || took > want+time.Second {
-			t.Errorf("drained: %v; adopted after %v, want %v", drained, took, want)
-		}
-	}
-}
-
-// Under rules without Yield, each of two earlier owners has its own time: a drained one doesn't wait for the other.
-func TestLeaderAdoptsFromEachEarlierOwnerInItsTime(t *testing.T) {
-	for _, drained := range []string{"a", "b"} {
-		b := newLeaderBench(t, 1, "a", "b", "c")
-		b.settle()
-		b.session(0)
-		const event = "INTERACTION_CREATE"
-		b.apply(&fsm.Interests{Bot: testBot, Rev: 1, List: []fsm.Interest{{Type: event, Handlers: []string{"h"}}}})
-		for _, id := range []string{"a", "b", "c"} {
-			b.pin(0, id)
-			b.settle()
-			b.l.Prepared(testBot, b.shard(0).Key, b.shard(0).Epoch+1)
-			b.settle()
-			sh := b.shard(0)
-			b.apply(&fsm.Events{
-				Bot: testBot, Shard: sh.Key, Epoch: sh.Epoch, SID: "s", Prev: sh.C,
-				Evs: []fsm.Event{{S: sh.C + 1, Type: event, Raw: []byte(`{}`)}},
-			})
-		}
-		b.apply(&fsm.Drain{ID: drained, On: true})
-		moved := b.now
-		leftAfter := func(d time.Duration) []fsm.NodeRef {
-			for ; b.now < moved+d; b.settle() {
-				b.pass(200 * time.Millisecond)
-			}
-			sh := b.shard(0)
-			return sh.OtherRunners()
-		}
-		for _, d := range []time.Duration{31 * time.Second, 14 * time.Minute} {
-			if left := leftAfter(d); len(left) != 1 || left[0].ID == drained {
-				t.Errorf("%s is drained; after %v entries are left with %v", drained, d, left)
-			}
-		}
-		if left := leftAfter(15*time.Minute + time.Second); len(left) > 0 {
-			t.Errorf("%s is drained; in the end entries are left with %v", drained, left)
-		}
-	}
-}
+// lifeOfInteraction is the time that a deferred handler may take.
+const lifeOfInteraction = fsm.InteractionLife * time.Millisecond
 
 // A shard whose owner has a permit stays until that is reported back: the session
 // that it begins would be lost with what comes in it.

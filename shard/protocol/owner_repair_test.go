@@ -20,7 +20,6 @@ func repairingBench(t *testing.T, owes uint64) (b *ownerBench, did string) {
 	cached.Apply(int(ownerShard.Index), int(ownerShard.Layout), discord.EventGuildCreate, []byte(guild("stale")))
 	b = identifyingBench(t)
 	b.o.Cached = cached.Freeze
-	b.o.TakeRepairTurn = func() bool { return true }
 	b.step(ReadyRead{Conn: b.next(), SID: "new", URL: "wss://new", S: 1, Raw: []byte(`{"guilds":[{"id":"7"}]}`)})
 	b.apply(func(v *View) { v.HasPermit = false })
 	b.greet(2, guild("fresh"))

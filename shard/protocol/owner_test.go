@@ -10,6 +10,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/cache"
 )
 
 var (
@@ -34,6 +35,7 @@ func newOwnerBench(t *testing.T) *ownerBench {
 		now: time.Hour,
 		o: &Owner{
 			Bot: "default", Shard: ownerShard, Self: nodeA, Timing: DefaultTiming(), Rand: func() float64 { return 0.5 },
+			Cached: cache.New(cache.DefaultPolicies()).Freeze, TakeRepairTurn: func() bool { return true },
 		},
 		view: View{Generation: 1, Epoch: 5, Owner: nodeA, SID: "s", URL: "wss://s", C: 10, Sessions: 1},
 	}

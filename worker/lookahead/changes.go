@@ -38,14 +38,16 @@ type change struct {
 func (c *Changes) Take(b *fsm.Bot, after uint64, w Write, limit int) (entries []*fsm.Entry) {
 	c.readJournal(b, after)
 	for _, key := range slices.Compact([]listKey{{w.Guild, 0}, {w.Guild, w.target}}) {
-		mustWait := map[discord.Snowflake]bool{} // the changes of one id keep their order
+		// The changes of one object keep their order: once one of them stays in the list, all later ones stay too.
+		hasEarlierChangeLeft := map[discord.Snowflake]bool{}
 		c.lists[key] = slices.DeleteFunc(c.lists[key], func(waiting *change) (isOver bool) {
 			e, isKept := b.Retained(waiting.pos)
 			if waiting.pos <= after || !isKept || e.Blanked() {
 				return true
 			}
-			if len(entries) >= limit || mustWait[waiting.id] || !waiting.mayOvertake(b, after, w) {
-				mustWait[waiting.id] = waiting.kind != guildSettings // the role @everyone has the same id
+			if len(entries) >= limit || hasEarlierChangeLeft[waiting.id] || !waiting.mayOvertake(b, after, w) {
+				// A change of the guild's settings holds nothing up, since the role @everyone has the guild's id too.
+				hasEarlierChangeLeft[waiting.id] = waiting.kind != guildSettings
 				return false
 			}
 			entries = append(entries, e)
