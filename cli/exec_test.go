@@ -1,5 +1,1 @@
 package cli
-
-import (
-	"os"
-)
