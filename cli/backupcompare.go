@@ -12,13 +12,14 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/storage/backupfile"
+	"github.com/botnode/botnode/node/backup"
 )
 
 // This file tells the user what a restore is about to change.
 
 // compare shows the bots' present files beside the backup's, and the releases that the backup brings back.
 func (r *restoration) compare(ctx context.Context) error {
-	b, err := r.from.read()
+	b, err := r.from.read(backup.Preview) // the node verifies the rest
 	if errors.Is(err, backupfile.ErrSealed) && r.keyFile != "" {
 		return err
 	}

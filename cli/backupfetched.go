@@ -67,13 +67,16 @@ func (f *fetchedBackup) rewound() (io.Reader, error) {
 	return struct{ io.Reader }{f.file}, err // without Close, which an HTTP request would call
 }
 
-// read decrypts the backup, and verifies its state.
-func (f *fetchedBackup) read() (*backup.Backup, error) {
+// backupReader is backup.Read or backup.Preview.
+type backupReader func(io.Reader, backupfile.Unseal) (*backup.Backup, error)
+
+// read decrypts the backup, and decodes its state.
+func (f *fetchedBackup) read(decode backupReader) (*backup.Backup, error) {
 	file, err := f.rewound()
 	if err != nil {
 		return nil, err
 	}
-	b, err := backup.Read(bufio.NewReaderSize(file, 1<<20), f.unseal)
+	b, err := decode(bufio.NewReaderSize(file, 1<<20), f.unseal)
 	if errors.Is(err, backupfile.ErrSealed) {
 		return nil, errs.WithHint(fileError(f.name, err),
 			"save the key with `botnode tls backup-key --out backup.key`, and pass `--key-file backup.key`")

@@ -12,6 +12,7 @@ import (
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/base/plural"
 	"github.com/botnode/botnode/internal/storage/backupfile"
+	"github.com/botnode/botnode/node/backup"
 )
 
 // backupFile is the output of `backup save --json`.
@@ -99,7 +100,7 @@ func inspectBackup(f *fetchedBackup) (*backupReport, error) {
 	if f.Encryption != backupfile.None && f.unseal == nil {
 		return r, nil
 	}
-	b, err := f.read()
+	b, err := f.read(backup.Read)
 	if err != nil {
 		return nil, err
 	}

@@ -159,7 +159,7 @@ func (s *backupSources) open(ctx context.Context, nameOrPath string) (*backup.Ba
 		return nil, err
 	}
 	defer f.close()
-	return f.read()
+	return f.read(backup.Read)
 }
 
 // fetch is open for a command that needs the file itself, or can do without its key.

@@ -292,7 +292,7 @@ func (m *Machine) Capture() (*Capture, error) {
 
 // Restore replaces the state by a snapshot's. On an error the old one stays.
 func (m *Machine) Restore(from io.Reader) error {
-	next, index, err := readSnapshot(from, nil, m.pendingAt)
+	next, index, err := readSnapshot(from, readOptions{had: m.pendingAt})
 	if err != nil {
 		return err
 	}

@@ -21,21 +21,33 @@ func ReadSnapshot(from io.Reader) (*State, uint64, error) { return ReadSnapshotW
 // ReadSnapshotWithin is ReadSnapshot for untrusted files: a small file may unpack to any size.
 // Every roomEvery bytes it calls room with the total so far, and stops if room returns an error.
 func ReadSnapshotWithin(from io.Reader, room func(unpacked int64) error) (*State, uint64, error) {
-	return readSnapshot(from, room, nil)
+	return readSnapshot(from, readOptions{room: room})
 }
 
-// readSnapshot is ReadSnapshotWithin that shares payloads with entries already in memory: see
-// entryLoader.
-func readSnapshot(from io.Reader, room func(unpacked int64) error, had func(*Entry) *Entry) (*State, uint64, error) {
+// PreviewSnapshot is ReadSnapshotWithin for a reader that only looks at the state. It leaves the caches empty, which
+// take most of the time and memory. So it verifies the checksum, but not the digest.
+func PreviewSnapshot(from io.Reader, room func(unpacked int64) error) (*State, uint64, error) {
+	return readSnapshot(from, readOptions{room: room, skipsCaches: true})
+}
+
+// readOptions say how a snapshot is read. All are optional.
+type readOptions struct {
+	room        func(unpacked int64) error // see ReadSnapshotWithin
+	had         func(*Entry) *Entry        // finds entries in memory whose payloads can be shared: see entryLoader
+	skipsCaches bool
+}
+
+func readSnapshot(from io.Reader, o readOptions) (*State, uint64, error) {
 	if err := readMagic(from); err != nil {
 		return nil, 0, err
 	}
-	m := &meter{from: s2.NewReader(from, s2.ReaderAllocBlock(64<<10)), room: room}
+	m := &meter{from: s2.NewReader(from, s2.ReaderAllocBlock(64<<10)), room: o.room}
 	l := &loader{
 		sectionReader: sectionReader{r: bufio.NewReaderSize(m, 64<<10), hash: xxh3.New()},
 		meter:         m,
 		s:             NewState(),
-		entries:       entryLoader{had: had, names: make(map[string]string)},
+		entries:       entryLoader{had: o.had, names: make(map[string]string)},
+		skipsCaches:   o.skipsCaches,
 	}
 	for !l.over {
 		sum := l.hash.Sum128().Bytes()
@@ -53,7 +65,7 @@ func readSnapshot(from io.Reader, room func(unpacked int64) error, had func(*Ent
 	if l.s.Rules > KnownRules {
 		return nil, 0, &NewerRulesError{Rules: l.s.Rules}
 	}
-	if l.s.Digest() != l.point.Digest {
+	if !o.skipsCaches && l.s.Digest() != l.point.Digest {
 		return nil, 0, fmt.Errorf("%w: the restored state doesn't match the snapshot's checksum", ErrMalformed)
 	}
 	return l.s, l.point.Index, nil
@@ -115,12 +127,18 @@ type loader struct {
 	entries entryLoader
 	begun   bool // the head was read
 	over    bool // the end was read
+
+	skipsCaches bool
 }
 
 // section reads one section. sum is the checksum of all sections before it.
 func (l *loader) section(id byte, sum []byte) {
 	if (id == sectionHead) == l.begun {
 		l.fail("snapshot header is missing or repeated")
+		return
+	}
+	if l.skipsCaches && (id == sectionCache || id == sectionCheckpoints) {
+		_, _ = io.Copy(io.Discard, &chunkReader{r: &l.sectionReader}) // l.err has the error
 		return
 	}
 	switch id {

@@ -91,7 +91,27 @@ func Read(from io.Reader, unseal backupfile.Unseal) (*Backup, error) {
 	return read(from, unseal, machineMemory())
 }
 
+// Preview is Read for a caller that needs no caches, and is much faster. It verifies only the checksums.
+func Preview(from io.Reader, unseal backupfile.Unseal) (*Backup, error) {
+	return decode(from, unseal, machineMemory(), fsm.PreviewSnapshot)
+}
+
 func read(from io.Reader, unseal backupfile.Unseal, room memoryBudget) (*Backup, error) {
+	b, err := decode(from, unseal, room, fsm.ReadSnapshotWithin)
+	if err != nil {
+		return nil, err
+	}
+	h := b.Header
+	if h.Index != b.Index || h.Digest != b.State.Digest().String() || h.Generation != b.State.Generation {
+		return nil, fmt.Errorf("%w: its header does not match its contents", backupfile.ErrDamaged)
+	}
+	return b, nil
+}
+
+// snapshotReader is a function of package fsm that reads a snapshot.
+type snapshotReader func(from io.Reader, room func(unpacked int64) error) (*fsm.State, uint64, error)
+
+func decode(from io.Reader, unseal backupfile.Unseal, room memoryBudget, readSnapshot snapshotReader) (*Backup, error) {
 	r, err := backupfile.NewReader(from, unseal)
 	if err != nil {
 		return nil, err
@@ -100,7 +120,7 @@ func read(from io.Reader, unseal backupfile.Unseal, room memoryBudget) (*Backup,
 	if _, err := payload.Peek(1); errors.Is(err, backupfile.ErrSealed) { // the decoder would call it malformed
 		return nil, err
 	}
-	s, index, err := fsm.ReadSnapshotWithin(payload, room.check)
+	s, index, err := readSnapshot(payload, room.check)
 	if errors.Is(err, backupfile.ErrSealed) || errors.Is(err, errs.ErrRefused) {
 		return nil, err
 	}
@@ -110,11 +130,7 @@ func read(from io.Reader, unseal backupfile.Unseal, room memoryBudget) (*Backup,
 	if err != nil {
 		return nil, err
 	}
-	h := r.Header
-	if h.Index != index || h.Digest != s.Digest().String() || h.Generation != s.Generation {
-		return nil, fmt.Errorf("%w: its header does not match its contents", backupfile.ErrDamaged)
-	}
-	return &Backup{Header: h, Size: r.Size(), State: s, Index: index}, nil
+	return &Backup{Header: r.Header, Size: r.Size(), State: s, Index: index}, nil
 }
 
 // backupErr translates an error of reading a backup into an error of package admin.

@@ -160,6 +160,7 @@ func (k *Keeper) prepare(b *Backup, o api.RestoreOptions) (*prepared, error) {
 		return nil, fmt.Errorf("%w: %s", errs.ErrRefused, res.Msg)
 	}
 	defer c.Release()
+	c.Pack()
 	p.index = c.Index()
 	f, err := newSpool(k.o.Dir)
 	if err != nil {

@@ -30,7 +30,7 @@ func main() { os.Exit(run()) }
 // goalParts make the tables of goals, and otherParts are the rest of what can be measured.
 var (
 	goalParts = "ordinary,handlers,slow,slow-disk,silence,kill,restart,worker-stops,worker-cpu,worker-failover," +
-		"one-key,own-keys," + testParts()
+		"one-key,own-keys,long-reads,restore,own-cpu," + testParts()
 	otherParts = "rates,scale,renewal,cycles,firehose,kv,timers,memory,sizes,arrival,cache,snapshot,proxy"
 )
 
@@ -121,6 +121,9 @@ func (o options) parts(ctx context.Context, r *results) []part {
 		{"worker-failover", func() error { return w.failover(ctx) }},
 		{"one-key", func() error { return r.keys.contested(ctx, o.span) }},
 		{"own-keys", func() error { return r.keys.uncontested(ctx, o.span) }},
+		{"long-reads", func() error { return g.longReads(ctx) }},
+		{"restore", func() error { return g.restore(ctx) }},
+		{"own-cpu", func() error { return g.ownCPU(ctx, o.span) }},
 		{"rates", func() error { return rates(ctx, o.sides, o.traffic, o.span) }},
 		{"scale", func() error { return scale(ctx, t, o.sides, o.traffic[0], o.span) }},
 		{"renewal", func() error { return renewal(ctx, t, o.sides, o.traffic[0], o.span) }},

@@ -12,10 +12,7 @@ import (
 // share the machine's cores while they take the guilds, and each reads the same from its disk.
 func (g *goals) restart(ctx context.Context) error {
 	const most = 5 * time.Second
-	o := ordinaryWorld()
-	o.Guilds *= 10
-	o.Shards *= 10
-	o.MaxConcurrency = o.Shards
+	o := tenfoldWorld()
 	p := benchBot(0, "")
 	p.nodes = 1
 	c, err := warmed(ctx, p, o)

@@ -69,6 +69,15 @@ func ordinaryWorld() sim.Options {
 	}
 }
 
+// tenfoldWorld is ordinaryWorld with ten times the guilds and shards.
+func tenfoldWorld() sim.Options {
+	o := ordinaryWorld()
+	o.Guilds *= 10
+	o.Shards *= 10
+	o.MaxConcurrency = o.Shards
+	return o
+}
+
 // warmed runs the side's bot until it can be measured.
 func (s side) warmed(ctx context.Context, o sim.Options) (c *cluster, err error) {
 	p := benchBot(s.further, "")

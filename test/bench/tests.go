@@ -29,6 +29,10 @@ func workerTest(part, pattern string, flags ...string) measuringTest {
 	return measuringTest{part, append(command, flags...)}
 }
 
+func browserTest(part, pattern string) measuringTest {
+	return measuringTest{part, []string{"go", "-C", "test/browser", "test", "-v", "-count=1", "-run", pattern, "."}}
+}
+
 var measuringTests = []measuringTest{
 	workerTest("overhead", "^TestOverhead$"),
 	workerTest("running-once", "^TestCostOfRunningOnce$"),
@@ -40,12 +44,15 @@ var measuringTests = []measuringTest{
 	workerTest("silent-node", "^TestRunLeavesASilentNode$/default"),
 	workerTest("files", "^TestFilesOverhead$"),
 	workerTest("growth", "^TestGrownBot$"),
+	workerTest("files-get", "^TestGetOfManyFiles$"),
 	workerTest("deploy", "^TestDeployOfOneFileIsQuick$"),
+	workerTest("large-deploy", "^TestDeployOfOneAmongManyFiles$"),
 	workerTest("rollback", "^TestRollbackOfASilentRelease$"),
 	workerTest("spread", "^TestSpreadBot$/default/ShardingManager",
 		"-stops", "kill-part,kill-manager,kill-node,cut-node"),
 	workerTest("route", "^TestCallsAcrossShardsSurviveABrokenRoute$"),
-	{"console", []string{"go", "-C", "test/browser", "test", "-v", "-count=1", "-run", "^TestLarge$", "."}},
+	browserTest("console", "^TestLarge$"),
+	browserTest("search", "^TestOpenSearch$"),
 }
 
 // testParts returns the names of the measuring tests' parts, with commas between them.

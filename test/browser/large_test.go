@@ -45,6 +45,34 @@ func TestLarge(t *testing.T) {
 	goal.AddsAtMost(t, "the node's CPU; control: no page open", 0.02, with, without)
 }
 
+// TestOpenSearch leaves the results of a search by name open, and measures what that costs.
+func TestOpenSearch(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long form: it measures for a minute")
+	}
+	const shards = 20
+	b := open(t)
+	c := newCluster(t, sim.Options{
+		Shards: shards, MaxConcurrency: shards, Guilds: 20_000, Members: 10, NoRouteLimits: true, GlobalLimit: -1,
+	})
+	b.timeFirstView(c.alone(), shards)
+	b.until(`document.querySelector('[data-figure=events] b').textContent === '0'`)
+	const searches = `performance.getEntriesByType('resource').filter((r) => r.name.includes('/cache/search')).length`
+	eval[bool](b, `performance.clearResourceTimings(), true`)
+	b.search("guild 19999")
+	b.see(`[data-match=guild] a`)
+	node := c.Nodes["joe"].Proc.PID()
+	with := spent(t, node, 35*time.Second)
+	if n := eval[int](b, searches); n != 1 {
+		t.Errorf("the page has searched %d times", n)
+	}
+	b.search("guild 19999")
+	b.until(searches + ` > 1`)
+	b.visit("about:blank")
+	without := spent(t, node, 20*time.Second)
+	goal.AddsAtMost(t, "the node's CPU; control: no page open", 0.02, []goal.Cores{with}, []goal.Cores{without})
+}
+
 // timeFirstView opens a console anew, and returns when it had all shards on the screen, by the browser's own clock.
 func (b *tab) timeFirstView(url string, shards int) time.Duration {
 	b.visit("about:blank")

@@ -1,7 +1,7 @@
 // The bar above each page, and the tab's title: which cluster and bot this is, and how it is.
 import { h, show } from './dom.js'
 import { showsAdvanced } from './advanced.js'
-import { session } from './api.js'
+import { refresh, session } from './api.js'
 import { address, href } from './route.js'
 import { number, plural } from './text.js'
 /** @import { Bot, Status } from './types.js' */
@@ -74,7 +74,9 @@ const searched = () => address().params.q ?? ''
 function searchField() {
   const onsubmit = (/** @type {SubmitEvent & { target: HTMLFormElement }} */ e) => {
     e.preventDefault()
-    location.hash = href('search', { q: e.target.q.value.trim() })
+    const wanted = href('search', { q: e.target.q.value.trim() })
+    if (location.hash === wanted) refresh()
+    location.hash = wanted
   }
   const label = 'Search by name, id, message link or error id'
   return h('form', { key: 'search', role: 'search', onsubmit },

@@ -8,7 +8,12 @@ import { oneStory, stories } from './story.js'
 /** @import { Content, Found, Match, Page, Series } from './types.js' */
 
 /** @type {Reader<Found>} */
-const find = reader(15)
+const findID = reader(15)
+/**
+ * A search by name reads the whole cache, so it is repeated only when it is submitted again.
+ * @type {Reader<Found>}
+ */
+const findName = reader(Infinity)
 /** @type {Reader<Series>} */
 const readDay = reader(Infinity)
 
@@ -38,7 +43,7 @@ function byName(overview, bot, draw) {
     'last day, are found by name. An id or a message link works without the cache.'
   return [
     heading('Search', q),
-    h('section', { key: 'matches' }, loaded(find(overview, draw, '/cache/search', { bot, q }), (found) => [
+    h('section', { key: 'matches' }, loaded(findName(overview, draw, '/cache/search', { bot, q }), (found) => [
       h('ul', { class: 'matches' },
         commands.map((x) => result('Command', commandLink(x.name))),
         found.matches.map((m) => result(kinds[m.kind], [links[m.kind](m.id, m.name), guildOf(m)], m.id))),
@@ -65,7 +70,7 @@ export function searchPage(overview, bot, draw) {
   const { q, user, channel } = address().params
   if (q && !isID.test(q) && !isLinkOrErrorID.test(q)) return byName(overview, bot, draw)
   const id = user || channel || (isID.test(q) && q)
-  const match = id ? find(overview, draw, '/cache/search', { bot, q: id }).value?.matches[0] : undefined
+  const match = id ? findID(overview, draw, '/cache/search', { bot, q: id }).value?.matches[0] : undefined
   const help = 'Why didn\'t the bot answer? Search above for the user\'s name or id, or paste a link to the message.'
   return [
     id ? named(match, user ? kinds.user : channel ? kinds.channel : 'Search', id)

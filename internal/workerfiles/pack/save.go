@@ -26,6 +26,9 @@ func Save(set fileset.Set, name, local string, force bool) error {
 	if err := writeAll(set, stage); err != nil {
 		return err
 	}
+	if err := durable.SyncTree(stage); err != nil {
+		return err
+	}
 	if err := CheckFree(local, force); err != nil {
 		return err
 	}
@@ -81,20 +84,22 @@ func writeAll(set fileset.Set, dir string) error {
 		return err
 	}
 	defer func() { _ = root.Close() }()
+	parents := NewParents(root, 0o700)
+	defer parents.Close()
 	for f := range set.All() {
-		if err := write(root, f); err != nil {
+		parent, name, err := parents.Of(f.Path)
+		if err != nil {
+			return err
+		}
+		if err := write(parent, name, f); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func write(root *os.Root, f *fileset.File) error {
-	name := filepath.FromSlash(f.Path)
+func write(root *os.Root, name string, f *fileset.File) error {
 	mode := fs.FileMode(0o700)
-	if err := root.MkdirAll(filepath.Dir(name), mode); err != nil {
-		return err
-	}
 	switch f.Kind {
 	case fileset.Folder:
 		return root.MkdirAll(name, mode)
@@ -108,5 +113,5 @@ func write(root *os.Root, f *fileset.File) error {
 		return err
 	}
 	_, err = f.WriteTo(out)
-	return errors.Join(err, out.Sync(), out.Close())
+	return errors.Join(err, out.Close())
 }

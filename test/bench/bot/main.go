@@ -6,6 +6,7 @@
 //	read     100 reads for each message, each of a key that is there
 //	timers   sets timers
 //	counters commands that count with one key
+//	scans    reads all keys or timers with a prefix, and counts the CPU time
 package main
 
 import (
@@ -47,6 +48,8 @@ func newBot(handlers, work string) (*botnode.Bot, error) {
 		return timers(), nil
 	case "counters":
 		return counters(), nil
+	case "scans":
+		return scans(), nil
 	case "raw":
 		botnode.OnRaw(b, "bench", "MESSAGE_CREATE", lookRaw)
 	case "write":
@@ -54,7 +57,7 @@ func newBot(handlers, work string) (*botnode.Bot, error) {
 	case "read":
 		botnode.On(b, "bench", read)
 	default:
-		return nil, fmt.Errorf("BENCH_WORK: %q is not raw, write, read, timers, counters or empty", work)
+		return nil, fmt.Errorf("BENCH_WORK: %q is not raw, write, read, timers, counters, scans or empty", work)
 	}
 	return b, nil
 }
