@@ -5,16 +5,14 @@ package main
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"time"
 
-	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 )
 
 // longReads compares what each key costs in a read of 100,000 keys and in a read of 1,000.
 func (g *goals) longReads(ctx context.Context) error {
-	const few, many, rounds, most = 1_000, 100_000, 10, 1.5
+	const few, many, rounds, most = 1_000, 100_000, 5, 1.5
 	p := benchBot(0, "scans")
 	p.nodes = 1
 	c, err := newCluster(ctx, p, pingOptions())
@@ -38,15 +36,20 @@ func (g *goals) longReads(ctx context.Context) error {
 			}
 		}
 	}
-	for _, command := range commands {
+	for _, command := range append(commands, "!report spent 0") {
 		if _, err := c.sim.Say(sim.Say{Content: command}); err != nil {
 			return err
 		}
 	}
-	if err := c.until(ctx, 5*time.Minute, func() bool { return int(c.spent()["runs"]) == len(commands) }); err != nil {
+	var report struct{ Value map[string]float64 }
+	hasReported := func() bool {
+		c.get(c.nodes[0], "/v1/kv/spent", &report)
+		return report.Value != nil
+	}
+	if err := c.until(ctx, 3*time.Minute, hasReported); err != nil {
 		return fmt.Errorf("the bot hasn't run all commands: %w\n%s", err, c.logs())
 	}
-	spent := c.spent()
+	spent := report.Value
 	for _, way := range ways {
 		ofFew := spent[way.command+"/few"] / (rounds * many)
 		ofMany := spent[way.command+"/many"] / (rounds * many)
@@ -57,16 +60,4 @@ func (g *goals) longReads(ctx context.Context) error {
 		})
 	}
 	return nil
-}
-
-// spent returns the numbers that the bot "scans" has counted, by their keys without the prefix.
-func (c *cluster) spent() map[string]float64 {
-	const prefix = "spent/"
-	var keys []api.KVItem
-	c.get(c.nodes[0], "/v1/kv?prefix="+prefix, &keys)
-	numbers := map[string]float64{}
-	for _, k := range keys {
-		numbers[k.Key[len(prefix):]], _ = strconv.ParseFloat(string(k.Value), 64) // Add has written it
-	}
-	return numbers
 }

@@ -30,7 +30,7 @@ func TestGetOfManyFiles(t *testing.T) {
 	p.deploy("one")
 	p.writeMany("data", ".txt", count)
 	original := filepath.Join(p.dir, "data")
-	p.OK("joe", "files", "put", "data", "--from", original, "--yes")
+	p.run(0, "files", "put", "data")
 	p.serves("one")
 	var gets, copies []time.Duration
 	for range *times {

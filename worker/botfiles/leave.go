@@ -4,6 +4,7 @@ import (
 	"io/fs"
 	"maps"
 	"os"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -143,7 +144,14 @@ func (m *Mover) newIn(v *visit, folder string) []string {
 // findNew is newIn. all says that everything in the folder belongs in the home.
 func (m *Mover) findNew(v *visit, w written, folder string) (names []string, all bool) {
 	all = true
-	for _, name := range children(v.dir, folder) {
+	entries, _ := os.ReadDir(filepath.Join(v.dir, folder)) // what can't be read stays where it is
+	for _, entry := range entries {
+		name := path.Join(folder, entry.Name())
+		// Most files are the release's own code, which stays even if it has changed.
+		if !entry.IsDir() && v.contents.has(name) && filekind.Is(name, filekind.Code) {
+			all = false
+			continue
+		}
 		at := filepath.Join(v.dir, name)
 		home := filepath.Join(m.home, name)
 		info, err := os.Lstat(at)

@@ -72,9 +72,11 @@ func (c contents) has(name string) bool {
 // if only its journal has something.
 func (c contents) isUnchanged(name, at string, info fs.FileInfo) bool {
 	was, ok := c[name]
-	if !ok || hasFilledJournal(at) {
-		return false
-	}
+	return ok && !hasFilledJournal(at) && was.matches(at, info)
+}
+
+// matches reports whether the file at a location has the installed contents.
+func (was installed) matches(at string, info fs.FileInfo) bool {
 	modified := info.ModTime().UnixNano()
 	// A power failure soon after the install may leave a file empty, with an earlier time.
 	wasNeverSaved := info.Size() == 0 && modified < was.Modified

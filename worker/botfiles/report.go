@@ -85,7 +85,7 @@ func (m *Mover) Conflicts(dir string, current, next fileset.Set) (replaced, remo
 		switch {
 		case fileset.Covers(replicated, name):
 		case kind.Is(filekind.Code):
-			if err == nil && v.hasChangedSource(name) && !isAt(now, filepath.Join(dir, name)) {
+			if err == nil && v.hasChangedSource(name, kind) && !isAt(now, filepath.Join(dir, name)) {
 				replaced = append(replaced, name)
 			}
 		case !isWritten:
@@ -115,11 +115,11 @@ func isAt(file *fileset.File, at string) bool { return file != nil && sumOf(at) 
 
 // hasChangedSource reports whether the program has changed a deployed source file, such as a config.js. What a start
 // builds or installs, such as dist/bot.js or a lock file, doesn't count.
-func (v *visit) hasChangedSource(name string) bool {
-	if !filekind.Is(name, filekind.Source) || filekind.Is(name, filekind.BuildOutput) || v.contents[name].Sum == "" {
+func (v *visit) hasChangedSource(name string, kind filekind.Kind) bool {
+	if !kind.Is(filekind.Source) || kind.Is(filekind.BuildOutput) || v.contents[name].Sum == "" {
 		return false
 	}
 	at := filepath.Join(v.dir, name)
 	info, err := os.Lstat(at)
-	return err == nil && info.Mode().IsRegular() && !v.contents.isUnchanged(name, at, info)
+	return err == nil && info.Mode().IsRegular() && !v.contents[name].matches(at, info)
 }

@@ -70,7 +70,7 @@ func (l *loan) lend(root *os.Root) error {
 		if err := root.MkdirAll(path.Dir(f.Path), 0o755); err != nil {
 			return err
 		}
-		if err := unpackFile(root, f, 0o600); err != nil {
+		if err := unpackFile(root, f.Path, f, 0o600); err != nil {
 			return err
 		}
 	}

@@ -112,23 +112,23 @@ func (s *store) rescue(folder string, installed time.Time) error {
 // writtenSince returns the files in a release that were written after a time, and that are worth keeping. A database
 // also counts if only its journal is newer.
 func writtenSince(dir string, since time.Time) (files []string, err error) {
-	newer := func(name string) bool {
-		info, err := os.Lstat(filepath.Join(dir, name))
-		return err == nil && info.Mode().IsRegular() && info.ModTime().After(since)
-	}
+	newer := make(map[string]bool)
 	err = walk(dir, func(name string, d fs.DirEntry) error {
 		if dependency.MatchString(name) {
 			return skip(d)
 		}
-		if !d.Type().IsRegular() || filekind.Is(name, filekind.Disposable) {
-			return nil
-		}
-		if newer(name) || slices.ContainsFunc(fileset.Journals(name), newer) {
+		if d.Type().IsRegular() {
+			info, err := d.Info()
+			newer[name] = err == nil && info.ModTime().After(since)
 			files = append(files, name)
 		}
 		return nil
 	})
-	return files, err
+	isNewer := func(name string) bool { return newer[name] }
+	return slices.DeleteFunc(files, func(name string) bool {
+		wasWritten := isNewer(name) || slices.ContainsFunc(fileset.Journals(name), isNewer)
+		return !wasWritten || filekind.Is(name, filekind.Disposable)
+	}), err
 }
 
 // warnIfKept logs the error of a failed attempt to discard or delete a folder.

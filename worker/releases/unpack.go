@@ -6,9 +6,9 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"path"
 
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/pack"
 )
 
 // unpack writes a release's files into an empty folder. It leaves out the replicated paths, because the cluster has
@@ -17,22 +17,24 @@ func unpack(ctx context.Context, root *os.Root, set fileset.Set, replicated []st
 	if err := cmp.Or(set.Check(), set.CheckLinks()); err != nil { // the set may come unchecked from a backup
 		return err
 	}
+	parents := pack.NewParents(root, 0o755)
+	defer parents.Close()
 	var links []*fileset.File
 	for f := range set.All() {
 		if fileset.Covers(replicated, f.Path) {
 			continue
 		}
-		err := cmp.Or(context.Cause(ctx), root.MkdirAll(path.Dir(f.Path), 0o755))
-		if err != nil {
+		parent, name, err := parents.Of(f.Path)
+		if err := cmp.Or(context.Cause(ctx), err); err != nil {
 			return err
 		}
 		switch f.Kind {
 		case fileset.Link:
 			links = append(links, f)
 		case fileset.Folder:
-			err = root.MkdirAll(f.Path, 0o755)
+			err = parent.MkdirAll(name, 0o755)
 		default:
-			err = unpackFile(root, f, 0o644)
+			err = unpackFile(parent, name, f, 0o644)
 		}
 		if err != nil {
 			return err
@@ -49,11 +51,11 @@ func unpack(ctx context.Context, root *os.Root, set fileset.Set, replicated []st
 }
 
 // unpackFile writes a new file. Whoever may read an executable file may also run it.
-func unpackFile(root *os.Root, f *fileset.File, mode fs.FileMode) error {
+func unpackFile(root *os.Root, name string, f *fileset.File, mode fs.FileMode) error {
 	if f.Kind == fileset.Executable {
 		mode |= mode & 0o444 >> 2
 	}
-	out, err := root.OpenFile(f.Path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
+	out, err := root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return err
 	}

@@ -2,6 +2,7 @@ package pack
 
 import (
 	"bytes"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -91,5 +92,18 @@ func exists(file string) bool {
 
 // IsCredential reports whether a file has an admin token, a join token or a backup key.
 func IsCredential(path string, info fs.FileInfo) bool {
-	return info.Size() <= maxKeyFile && credential.Match(smallText(path))
+	return info.Size() <= maxKeyFile && mayBeCredential(path) && credential.Match(smallText(path))
+}
+
+// mayBeCredential rules out most files by their first bytes, which is much cheaper than decoding them. A credential has
+// "bn" there, perhaps after a byte-order mark, and in UTF-16 with a zero between the letters.
+func mayBeCredential(path string) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = f.Close() }() // it was only read
+	start := make([]byte, 8)
+	_, _ = io.ReadFull(f, start) // a shorter file is no credential
+	return bytes.Contains(start, []byte("bn")) || bytes.Contains(start, []byte("b\x00n"))
 }

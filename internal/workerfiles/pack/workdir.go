@@ -27,10 +27,11 @@ var inRelease = regexp.MustCompile(`/node-[^/]+/\d+-[0-9a-f]{16,}/app/(.+)$`)
 // stat describes a path of the release. If the path is a link that stands in for one of the bot's files, stat describes
 // that file.
 func (p *packer) stat(name string) (fs.FileInfo, error) {
-	if p.releaseBehind(name) != "" {
+	info, err := os.Lstat(p.local(name))
+	if err == nil && info.Mode().Type() == fs.ModeSymlink && p.releaseBehind(name) != "" {
 		return os.Stat(p.local(name))
 	}
-	return os.Lstat(p.local(name))
+	return info, err
 }
 
 // releaseBehind returns the folder of the installed release into which a path is the link, or "" if it is no such link.

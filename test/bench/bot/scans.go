@@ -11,8 +11,8 @@ import (
 	"github.com/botnode/botnode"
 )
 
-// scans has two commands. "!fill PREFIX N" writes the Nth thousand of keys and timers with a prefix. "!WAY PREFIX N"
-// reads all of them in one way, expects N, and adds the process's CPU time to the key spent/WAY/PREFIX.
+// scans has three commands. "!fill PREFIX N" writes the Nth thousand of keys and timers with a prefix. "!WAY PREFIX N"
+// reads all of them in one way, expects N, and counts the process's CPU time. "!report KEY 0" stores those times.
 func scans() *botnode.Bot {
 	b := botnode.New()
 	later := botnode.NewTimer(b, "later", func(*botnode.Context, int) error { return nil })
@@ -33,14 +33,18 @@ func scans() *botnode.Bot {
 			return len(pending), err
 		},
 	}
+	total := map[string]time.Duration{} // the commands come in one channel, and so one at a time
 	botnode.On(b, "scan", func(c *botnode.Context, e gateway.EventMessageCreate) error {
 		var way, prefix string
 		var n int
 		if _, err := fmt.Sscanf(e.Content, "!%s %s %d", &way, &prefix, &n); err != nil {
 			return err
 		}
-		if way == "fill" {
+		switch way {
+		case "fill":
 			return fill(c, later, prefix, n)
+		case "report":
+			return botnode.Put(c.KV(), prefix, total)
 		}
 		before := cpuTime()
 		found, err := ways[way](c, prefix)
@@ -48,7 +52,8 @@ func scans() *botnode.Bot {
 		if err != nil || found != n {
 			return errors.Join(err, fmt.Errorf("found %d, want %d", found, n))
 		}
-		return errors.Join(c.KV().Add("spent/"+way+"/"+prefix, int64(spent)), c.KV().Add("spent/runs", 1))
+		total[way+"/"+prefix] += spent
+		return nil
 	})
 	return b
 }
@@ -60,5 +65,5 @@ func fill(c *botnode.Context, later botnode.TimerHandle[int], prefix string, tho
 			return err
 		}
 	}
-	return c.KV().Add("spent/runs", 1)
+	return nil
 }
