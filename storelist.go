@@ -52,7 +52,9 @@ func (kv *KV) Range(r Range) iter.Seq2[string, []byte] {
 // From.
 func (s *Store) Range(r Range) (items []Item, err error) {
 	err = s.read(func(b *fsm.Bot) {
-		for key, item := range b.KVWalk(r.keys(), r.Reverse) {
+		stored := b.KVWalk(r.keys(), r.Reverse)
+		items = slices.Grow(items, countKeys(stored, r.Limit))
+		for key, item := range stored {
 			if s.bot.hides(key) || !s.live(item) {
 				continue
 			}
@@ -63,6 +65,18 @@ func (s *Store) Range(r Range) (items []Item, err error) {
 		}
 	})
 	return items, err
+}
+
+// countKeys returns the number of keys, or limit if that is lower and above 0. Counting them first costs less than a
+// long list that grows, and leaves no garbage.
+func countKeys(stored iter.Seq2[string, fsm.KVItem], limit int) (n int) {
+	for range stored {
+		n++
+		if n == limit {
+			break
+		}
+	}
+	return n
 }
 
 // Item is a key of the store with its value, which must not be changed.

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"strconv"
+	"slices"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -246,9 +247,12 @@ type Timer struct {
 // keys, as this node knows them.
 func (s *Store) timers(function, prefix string) (out []Timer, err error) {
 	err = s.read(func(b *fsm.Bot) {
-		for key, item := range b.KVScan(fsm.TimerKey(function, prefix), "") {
+		stored := b.KVScan(fsm.TimerKey(function, prefix), "")
+		ofFunction := fsm.TimerKey(function, "")
+		out = slices.Grow(out, countKeys(stored, 0))
+		for key, item := range stored {
 			out = append(out, Timer{
-				Key: strings.TrimPrefix(key, fsm.TimerKey(function, "")), At: time.UnixMilli(item.Expires),
+				Key: strings.TrimPrefix(key, ofFunction), At: time.UnixMilli(item.Expires),
 				Value: json.RawMessage(jsonscan.Get(item.Value, "value")),
 			})
 		}

@@ -146,12 +146,12 @@ func (c *cursor) extendRead(was observed) {
 	}
 	first := c.read == nil
 	if first {
-		c.read = new(rangeRead)
+		c.read = &rangeRead{reverse: c.reverse}
 		c.t.ranges = append(c.t.ranges, c.read)
 	}
 	c.read.KVRange = covered
 	if c.last != "" {
-		put(&c.read.shown, c.last, was)
+		c.read.show(c.last, was)
 	}
 	if first {
 		c.t.d.joinRanges(c.t)

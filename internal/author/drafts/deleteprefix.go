@@ -54,8 +54,8 @@ func (d *Drafts) trackListed(t *Txn) {
 		return
 	}
 	for _, s := range t.ranges {
-		for key := range s.shown {
-			d.trackKey(t, key)
+		for _, shown := range s.shown {
+			d.trackKey(t, shown.key)
 		}
 	}
 }

@@ -2,6 +2,7 @@ package drafts
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/botnode/botnode/fsm"
 )
@@ -9,7 +10,37 @@ import (
 // rangeRead is the part of a range that a loop has read. It never shrinks, since other reads may rely on it.
 type rangeRead struct {
 	fsm.KVRange
-	shown map[string]observed // the keys that the loop found; all other keys were absent
+	reverse bool
+	// shown has the keys that the loop found, in its order. All other keys were absent. In a map each key would cost
+	// more the more there are, since the processor's caches can't hold a large one.
+	shown []shownKey
+}
+
+type shownKey struct {
+	key string
+	was observed
+}
+
+// show records the next key of the loop.
+func (s *rangeRead) show(key string, was observed) {
+	if len(s.shown) == cap(s.shown) {
+		s.shown = slices.Grow(s.shown, len(s.shown)) // append alone would copy a long list five times over
+	}
+	s.shown = append(s.shown, shownKey{key, was})
+}
+
+// find returns what the loop was shown for a key, or the zero value if it didn't find the key.
+func (s *rangeRead) find(key string) (was observed, isShown bool) {
+	i, isShown := slices.BinarySearchFunc(s.shown, key, func(at shownKey, key string) int {
+		if s.reverse {
+			return strings.Compare(key, at.key)
+		}
+		return strings.Compare(at.key, key)
+	})
+	if !isShown {
+		return observed{}, false
+	}
+	return s.shown[i].was, true
 }
 
 // rangeReadOf returns the first range read that covers a key, or nil.
@@ -68,7 +99,7 @@ func (d *Drafts) unchanged(b *fsm.Bot, t *Txn, skip func(key string) bool) bool 
 	for _, s := range t.ranges {
 		missing := len(s.shown)
 		for key, i := range b.KVWalk(s.KVRange, false) {
-			was, shown := s.shown[key]
+			was, shown := s.find(key)
 			if !skip(key) && !d.same(was, itemFrom(key, i)) {
 				return false
 			}
@@ -79,8 +110,8 @@ func (d *Drafts) unchanged(b *fsm.Bot, t *Txn, skip func(key string) bool) bool 
 		if missing == 0 {
 			continue
 		}
-		for key, was := range s.shown {
-			if _, there := b.KVGet(key); !there && was.live && !skip(key) {
+		for _, shown := range s.shown {
+			if _, there := b.KVGet(shown.key); !there && shown.was.live && !skip(shown.key) {
 				return false
 			}
 		}
@@ -96,7 +127,7 @@ func (d *Drafts) rangesValid(t *Txn) bool {
 	d.trackListed(t)
 	for _, s := range t.ranges {
 		for key := range within(d.index, s.KVRange, false) {
-			if !d.same(s.shown[key], d.tail(key)) {
+			if was, _ := s.find(key); !d.same(was, d.tail(key)) {
 				return false
 			}
 		}

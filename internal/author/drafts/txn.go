@@ -79,7 +79,8 @@ func (t *Txn) readOf(key string) (was observed, depends bool) {
 		return was, true
 	}
 	if s := t.rangeReadOf(key); s != nil {
-		return s.shown[key], true // the zero value if the range read didn't find the key
+		was, _ = s.find(key)
+		return was, true
 	}
 	return observed{}, false
 }
