@@ -1,29 +1,39 @@
 package tracing
 
 import (
-	"bytes"
-	"compress/gzip"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
+	"strconv"
 	"sync/atomic"
+	"time"
 
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
 	sdk "go.opentelemetry.io/otel/sdk/trace"
 	"go.uber.org/zap"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/botnode/botnode/internal/diagnostics/logthrottle"
 	"github.com/botnode/botnode/internal/network/outbound"
 )
 
-// exporter sends spans by OTLP over HTTP.
+const (
+	// retryFor bounds the time of a batch with all of its attempts, unless OTEL_BSP_EXPORT_TIMEOUT does.
+	retryFor = 30 * time.Second
+	// The pause between two attempts grows from about firstBackoff to about maxBackoff.
+	firstBackoff, maxBackoff = time.Second, 8 * time.Second
+
+	maxResponse = 4 << 20
+)
+
+// exporter wraps the official exporter for OTLP over HTTP. It counts and logs the spans that are lost.
 type exporter struct {
-	settings
-	client *http.Client
-	log    *zap.Logger
+	official  sdk.SpanExporter
+	transport *collectorTransport
+	closeIdle func() // closes the connections to the collector
+	log       *zap.Logger
 	// lines throttles the log. Its key is one of the counters below, or nil for the collector's warnings.
 	lines  logthrottle.Log[*atomic.Int64]
 	ctx    context.Context //nolint:containedctx // it ends with giveUp
@@ -35,38 +45,54 @@ type exporter struct {
 	failed, rejected, dropped atomic.Int64
 }
 
-func newExporter(s settings, log *zap.Logger) *exporter {
+func newExporter(s settings, log *zap.Logger) (*exporter, error) {
 	connections := outbound.Defaults(nil)
 	connections.TLSClientConfig = s.tls
-	e := &exporter{settings: s, log: log, client: &http.Client{
-		Transport: outbound.NewTransport(connections),
+	pool := outbound.NewTransport(connections)
+	transport := &collectorTransport{url: s.url, next: pool}
+	client := &http.Client{
+		Transport: transport,
 		Timeout:   s.timeout,
-		// A redirect would take the headers to another host.
+		// A redirect would send the batch again.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-	}}
-	e.header.Set("Content-Type", "application/x-protobuf")
-	if e.gzip {
-		e.header.Set("Content-Encoding", "gzip")
 	}
+	retries := otlptracehttp.RetryConfig{Enabled: true, InitialInterval: firstBackoff, MaxInterval: maxBackoff}
+	official, err := otlptracehttp.New(context.Background(),
+		otlptracehttp.WithEndpointURL(placeholderURL),
+		otlptracehttp.WithHTTPClient(client),
+		otlptracehttp.WithHeaders(s.header),
+		otlptracehttp.WithCompression(s.compression),
+		otlptracehttp.WithRetry(retries),
+		otlptracehttp.WithMaxResponseSize(maxResponse))
+	if err != nil {
+		return nil, err
+	}
+	e := &exporter{official: official, transport: transport, closeIdle: pool.CloseIdleConnections, log: log}
 	e.ctx, e.giveUp = context.WithCancel(context.Background())
-	return e
+	return e, nil
 }
 
 // ExportSpans implements the SDK's SpanExporter. It logs its errors, since the SDK would print each to standard error.
 func (e *exporter) ExportSpans(ctx context.Context, spans []sdk.ReadOnlySpan) error {
-	ctx, cancel := context.WithCancel(ctx)
+	deadline, isBounded := ctx.Deadline()
+	if !isBounded {
+		deadline = time.Now().Add(retryFor)
+	}
+	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	defer context.AfterFunc(e.ctx, cancel)()
 	e.waiting.Add(-int64(len(spans)))
-	partial, err := e.send(ctx, spans)
-	rejected := partial.GetRejectedSpans()
-	why := partial.GetErrorMessage()
+	err := e.official.ExportSpans(ctx, spans)
+	if err == nil {
+		return nil
+	}
+	rejected, why, isPartial := partialSuccess(err)
 	switch {
-	case err != nil:
-		e.lose(&e.failed, int64(len(spans)), err)
+	case !isPartial:
+		e.lose(&e.failed, int64(len(spans)), withoutURL(err))
 	case rejected > 0:
 		e.lose(&e.rejected, rejected, fmt.Errorf("the collector rejected a part of a batch: %.*s", maxQuoted, why))
-	case why != "":
+	default:
 		e.lines.Add(nil, func(int) {
 			e.log.Info("the collector accepted spans with a warning",
 				zap.String("warning", fmt.Sprintf("%.*s", maxQuoted, why)))
@@ -92,40 +118,20 @@ func (e *exporter) lose(count *atomic.Int64, spans int64, err error) {
 	})
 }
 
-// send delivers a batch. The result is nil if the collector has taken all of it without remark.
-func (e *exporter) send(ctx context.Context, spans []sdk.ReadOnlySpan) (partial *partialSuccess, err error) {
-	body, err := proto.Marshal(encode(spans))
-	if err != nil {
-		return nil, err
+// partialText matches the library's error for a batch that the collector has taken with a remark. Its type is internal.
+var partialText = regexp.MustCompile(`(?s)OTLP partial success: (.*) \((-?\d+) spans rejected\)$`)
+
+// partialSuccess returns what a collector has said of a batch that it has taken, at least in part.
+func partialSuccess(err error) (rejected int64, why string, isPartial bool) {
+	match := partialText.FindStringSubmatch(err.Error())
+	if match == nil {
+		return 0, "", false
 	}
-	if e.gzip {
-		body = compress(body)
-	}
-	err = retry(ctx, func(ctx context.Context) (err error) {
-		partial, err = e.post(ctx, body)
-		return err
-	})
-	return partial, err
+	rejected, _ = strconv.ParseInt(match[2], 10, 64) // it was written from an int64
+	return rejected, match[1], true
 }
 
-func (e *exporter) post(ctx context.Context, body []byte) (*partialSuccess, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, e.url, bytes.NewReader(body))
-	if err != nil {
-		return nil, withoutURL(err)
-	}
-	req.Header = e.header.Clone()
-	res, err := e.client.Do(req)
-	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
-		return nil, withoutURL(err)
-	}
-	if err != nil {
-		return nil, temporaryError{error: withoutURL(err)}
-	}
-	defer func() { _ = res.Body.Close() }()
-	return readResponse(res)
-}
-
-// withoutURL leaves the URL out of an error: some services take their key in it.
+// withoutURL leaves placeholderURL out of a connection's error.
 func withoutURL(err error) error {
 	if e, ok := errors.AsType[*url.Error](err); ok {
 		return e.Err
@@ -133,18 +139,10 @@ func withoutURL(err error) error {
 	return err
 }
 
-func compress(body []byte) []byte {
-	var out bytes.Buffer
-	w := gzip.NewWriter(&out)
-	_, _ = w.Write(body) // a buffer takes everything
-	_ = w.Close()
-	return out.Bytes()
-}
-
 // Shutdown implements the SDK's SpanExporter.
-func (e *exporter) Shutdown(context.Context) error {
+func (e *exporter) Shutdown(ctx context.Context) error {
 	e.giveUp()
-	e.client.CloseIdleConnections()
+	e.closeIdle()
 	e.lines.Close()
-	return nil
+	return e.official.Shutdown(ctx)
 }

@@ -1,16 +1,18 @@
 package tracing
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"net/http"
 	"net/url"
 	"os"
 	"strconv"
 	"strings"
 	"time"
 	"unicode"
+
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
 )
 
 const (
@@ -23,13 +25,13 @@ const (
 	defaultTimeout = 10 * time.Second
 )
 
-// settings are those of the exporter.
+// settings are those of the exporter. The library would skip a variable that it can't use, and send spans without it.
 type settings struct {
-	url     string
-	header  http.Header // secret
-	timeout time.Duration
-	gzip    bool
-	tls     *tls.Config
+	url         *url.URL
+	header      map[string]string // secret
+	timeout     time.Duration
+	compression otlptracehttp.Compression
+	tls         *tls.Config
 }
 
 // variables reads the environment.
@@ -73,8 +75,9 @@ func (s *settings) readFormat(v variables) error {
 			name, value, protocol)
 	}
 	value, name := v.get("COMPRESSION")
-	s.gzip = strings.EqualFold(value, "gzip")
-	if !s.gzip && value != "" && !strings.EqualFold(value, "none") {
+	if strings.EqualFold(value, "gzip") {
+		s.compression = otlptracehttp.GzipCompression
+	} else if value != "" && !strings.EqualFold(value, "none") {
 		return fmt.Errorf("%s: unsupported compression %q: use gzip or none", name, value)
 	}
 	return nil
@@ -89,15 +92,16 @@ func (s *settings) readURL(v variables) error {
 		return fmt.Errorf("%s: invalid URL: expected one like http://localhost:4318", name)
 	}
 	if name == general+"ENDPOINT" {
+		u.Path = cmp.Or(u.Path, "/") // or the result would be a relative path
 		u = u.JoinPath("v1/traces")
 	}
-	s.url = u.String()
+	s.url = u
 	return nil
 }
 
 func (s *settings) readHeader(v variables) error {
 	list, name := v.get("HEADERS")
-	s.header = http.Header{}
+	s.header = map[string]string{}
 	for i, pair := range strings.Split(list, ",") {
 		if strings.TrimSpace(pair) == "" {
 			continue
@@ -109,7 +113,7 @@ func (s *settings) readHeader(v variables) error {
 			strings.ContainsFunc(key+value, unicode.IsControl) {
 			return fmt.Errorf("%s: header %d is invalid: write name=value, with the value percent-encoded", name, i+1)
 		}
-		s.header.Set(key, value)
+		s.header[strings.ToLower(key)] = value
 	}
 	return nil
 }

@@ -1,9 +1,6 @@
 // Package tracing sends the records of package story to an OpenTelemetry collector, as spans. The spans of an event
 // form one trace, even if several nodes make them: each node derives the trace's id from the event, so the nodes
 // needn't exchange it. docs/design/stories.md lists the spans.
-//
-// The package uses the official SDK, but has an exporter of its own, because the official exporter for HTTP links all
-// of gRPC into the program.
 package tracing
 
 import (
@@ -61,7 +58,10 @@ func New(o Options) (*Tracer, error) {
 		attribute.String("service.instance.id", o.Node),
 		attribute.String("service.version", o.Version),
 	), resource.WithTelemetrySDK(), resource.WithFromEnv())
-	t := &Tracer{next: o.Next, exporter: newExporter(s, o.Logger)}
+	t := &Tracer{next: o.Next}
+	if t.exporter, err = newExporter(s, o.Logger); err != nil {
+		return nil, err
+	}
 	t.provider = sdk.NewTracerProvider(
 		sdk.WithSpanProcessor(newQueue(t.exporter)), sdk.WithResource(process), sdk.WithIDGenerator(ids{}))
 	t.tracer = t.provider.Tracer(scopeName)

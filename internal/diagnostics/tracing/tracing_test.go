@@ -217,6 +217,26 @@ func TestRedirectIsNotFollowed(t *testing.T) {
 	}
 }
 
+func TestKeysInTheURLAreSentAndNotLogged(t *testing.T) {
+	got := make(chan string, 1)
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, password, _ := r.BasicAuth()
+		got <- password + " " + r.RequestURI
+		http.Error(w, "invalid key in "+r.RequestURI, http.StatusForbidden)
+	}))
+	defer server.Close()
+	endpoint := strings.Replace(server.URL, "//", "//me:secret1@", 1) + "/secret2?key=secret3"
+	tracer, logs := start(t, "ann", env{"ENDPOINT": endpoint})
+	tracer.Record(arrival(message(1)))
+	flush(t, tracer)
+	if sent := <-got; sent != "secret1 /secret2/v1/traces?key=secret3" {
+		t.Errorf("the collector got %q", sent)
+	}
+	if line := fmt.Sprint(logs.All()[0].ContextMap()); strings.Contains(line, "secret") || !strings.Contains(line, "403") {
+		t.Errorf("log: %s", line)
+	}
+}
+
 func TestSettings(t *testing.T) {
 	const url = "http://127.0.0.1:1"
 	for _, off := range []env{

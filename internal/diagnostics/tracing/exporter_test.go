@@ -2,6 +2,7 @@ package tracing
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"net/http"
@@ -10,7 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	collectorpb "go.opentelemetry.io/proto/slim/otlp/collector/trace/v1"
+	collectorpb "go.opentelemetry.io/proto/otlp/collector/trace/v1"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 	"google.golang.org/protobuf/proto"
@@ -21,6 +22,7 @@ type response struct {
 	status     int
 	retryAfter string
 	body       []byte
+	kind       string
 }
 
 // scripted gives its responses in turn, and the last one from then on.
@@ -35,7 +37,7 @@ func (s *scripted) RoundTrip(*http.Request) (*http.Response, error) {
 	if r.status == 0 {
 		return nil, io.ErrUnexpectedEOF
 	}
-	header := http.Header{"Retry-After": {r.retryAfter}}
+	header := http.Header{"Retry-After": {r.retryAfter}, "Content-Type": {cmp.Or(r.kind, "application/x-protobuf")}}
 	return &http.Response{StatusCode: r.status, Header: header, Body: io.NopCloser(bytes.NewReader(r.body))}, nil
 }
 
@@ -49,7 +51,7 @@ func lostSpans(logs *observer.ObservedLogs) (n int64) {
 func TestCollectorsResponses(t *testing.T) {
 	partly := func(rejected int64) []response {
 		body, _ := proto.Marshal(&collectorpb.ExportTraceServiceResponse{
-			PartialSuccess: &partialSuccess{RejectedSpans: rejected, ErrorMessage: "too old"},
+			PartialSuccess: &collectorpb.ExportTracePartialSuccess{RejectedSpans: rejected, ErrorMessage: "too old"},
 		})
 		return []response{{status: 200, body: body}}
 	}
@@ -61,22 +63,22 @@ func TestCollectorsResponses(t *testing.T) {
 		lost        int64   // of three spans
 		logged      string
 	}{
-		"busy":            {[]response{{status: 429}, {status: 502}, {status: 503}, {status: 504}, ok}, 7.5, 15, 0, ""},
-		"disconnected":    {[]response{{}, ok}, 0.5, 1, 0, ""},
+		"busy":            {[]response{{status: 429}, {status: 502}, {status: 503}, {status: 504}, ok}, 4, 12.2, 0, ""},
+		"disconnected":    {[]response{{}, ok}, 0.5, 1.5, 0, ""},
 		"wait in seconds": {[]response{{status: 503, retryAfter: "7"}, ok}, 7, 7, 0, ""},
 		"wait for a date": {[]response{{status: 429, retryAfter: "Sat, 01 Jan 2000 00:00:09 GMT"}, ok}, 9, 9, 0, ""},
-		"endless wait":    {[]response{{status: 503, retryAfter: "99999999999999999999"}, ok}, 30, 30, 3, "503"},
+		"endless wait":    {[]response{{status: 503, retryAfter: "999999999999999999"}, ok}, 30, 30, 3, "503"},
 		"down":            {[]response{{status: 503}}, 30, 30, 3, "503"},
 		"bad data":        {[]response{{status: 400}, ok}, 0, 0, 3, "400"},
 		"server error":    {[]response{{status: 500}, ok}, 0, 0, 3, "500"},
-		"huge":            {[]response{{status: 503, body: make([]byte, maxResponse+1)}, ok}, 0, 0, 3, "discarded"},
+		"huge":            {[]response{{status: 200, body: make([]byte, maxResponse+1)}, ok}, 0, 0, 3, "too large"},
 		"some rejected":   {partly(2), 0, 0, 2, "too old"},
 		"warning":         {partly(0), 0, 0, 0, "too old"},
-		"JSON":            {[]response{{status: 200, body: []byte("{}")}}, 0, 0, 0, ""},
+		"JSON":            {[]response{{status: 200, body: []byte("{}"), kind: "application/json"}}, 0, 0, 0, ""},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			tracer, logs := start(t, "ann", env{"ENDPOINT": "http://collector.invalid"})
-			tracer.exporter.client.Transport = &scripted{responses: tt.responses}
+			tracer.exporter.transport.next = &scripted{responses: tt.responses}
 			for seq := range int64(3) {
 				tracer.Record(arrival(message(seq)))
 			}
