@@ -36,7 +36,7 @@ type commandProgram struct {
 // launchCommand starts cmd, and begins to read its output. key is the secret with which the program authenticates at
 // its node, and is hidden in that output. Of the options, only Output and Hide are read.
 func launchCommand(cmd *exec.Cmd, o *Options, at *Place, key string) (_ Program, err error) {
-	p := &commandProgram{cmd: cmd, memory: newMemoryWatch(oomKillsFile("/")), exited: make(chan struct{})}
+	p := &commandProgram{cmd: cmd, memory: newMemoryWatch(ownOOMKillsFile()), exited: make(chan struct{})}
 	if p.output, err = newOutput(cmd, key, o.Hide); err != nil {
 		return nil, err
 	}

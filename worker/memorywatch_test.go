@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/prometheus/procfs"
+
 	"github.com/botnode/botnode/internal/diagnostics/errpattern"
 	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/worker/link"
@@ -67,11 +69,20 @@ func TestTheSupervisorExplainsTheEndOfOneChild(t *testing.T) {
 }
 
 func TestOnlyARecentKillOfTheKernelIsEvidence(t *testing.T) {
-	for name, c := range map[string]struct{ groups, file string }{
-		"v2": {"0::/system.slice/botnode.service\n", "system.slice/botnode.service/memory.events"},
-		"v1": {"0::/\n4:memory:/a:b\n1:cpu:/\n", "memory/a:b/memory.oom_control"},
+	for name, c := range map[string]struct {
+		groups []procfs.Cgroup
+		file   string
+	}{
+		"v2": {[]procfs.Cgroup{{Path: "/system.slice/botnode.service"}}, "system.slice/botnode.service/memory.events"},
+		"v1": {
+			[]procfs.Cgroup{{Path: "/"}, {Controllers: []string{"memory"}, Path: "/a:b"}, {Controllers: []string{"cpu"}}},
+			"memory/a:b/memory.oom_control",
+		},
 
-		"v1 in a container": {"4:cpu,memory:/docker/1f\n0::/\n", "memory/memory.oom_control"},
+		"v1 in a container": {
+			[]procfs.Cgroup{{Controllers: []string{"cpu", "memory"}, Path: "/docker/1f"}, {Path: "/"}},
+			"memory/memory.oom_control",
+		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			root := t.TempDir()
@@ -82,10 +93,9 @@ func TestOnlyARecentKillOfTheKernelIsEvidence(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			count := func(n int) { write("sys/fs/cgroup/"+c.file, fmt.Sprintln("oom_kill_disable 0\noom_kill", n)) }
-			write("proc/self/cgroup", c.groups)
+			count := func(n int) { write(c.file, fmt.Sprintln("oom_kill_disable 0\noom_kill", n)) }
 			count(3)
-			w := newMemoryWatch(oomKillsFile(root))
+			w := newMemoryWatch(oomKillsFile(c.groups, root))
 			go w.run(t.Context().Done())
 			wants := func(when string, mayBeKilled bool, want string) {
 				if got := w.explain(mayBeKilled); got != want {
@@ -123,7 +133,7 @@ func TestTheKernelsKillIsCalledOutOfMemory(t *testing.T) {
 		}
 		return
 	}
-	counter := oomKillsFile("/")
+	counter := ownOOMKillsFile()
 	if testing.Short() || filepath.Base(counter) != "memory.oom_control" {
 		t.Skip("it needs the long form, and cgroup v1: in v2 a group with processes can't limit groups below it")
 	}

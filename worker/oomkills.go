@@ -6,24 +6,27 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/prometheus/procfs"
+
+	"github.com/botnode/botnode/internal/system/proctable"
 )
 
-// oomKillsFile returns the file in which Linux counts the processes of this process's control group that it has killed
-// for lack of memory, or "". root is "/" but in tests.
-func oomKillsFile(root string) (file string) {
-	groups, _ := os.ReadFile(filepath.Join(root, "proc/self/cgroup")) //nolint:gosec // the system's own
-	tree := filepath.Join(root, "sys/fs/cgroup")
-	for line := range strings.Lines(string(groups)) {
-		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
-		controllers, group, _ := strings.Cut(rest, ":")
-		if controllers == "" { // cgroup v2, which counts only if v1 doesn't have the controller
-			file = filepath.Join(tree, group, "memory.events")
+// ownOOMKillsFile is oomKillsFile for this process.
+func ownOOMKillsFile() string { return oomKillsFile(proctable.OwnControlGroups(), "/sys/fs/cgroup") }
+
+// oomKillsFile returns the file in which Linux counts the processes of a process's control group that it has killed
+// for lack of memory, or "". tree is where the groups are mounted.
+func oomKillsFile(groups []procfs.Cgroup, tree string) (file string) {
+	for _, group := range groups {
+		if len(group.Controllers) == 0 { // cgroup v2, which counts only if v1 doesn't have the controller
+			file = filepath.Join(tree, group.Path, "memory.events")
 		}
-		if slices.Contains(strings.Split(controllers, ","), "memory") {
-			if _, err := os.Stat(filepath.Join(tree, "memory", group)); err != nil {
-				group = "" // a container has its own group at the top
+		if slices.Contains(group.Controllers, "memory") {
+			if _, err := os.Stat(filepath.Join(tree, "memory", group.Path)); err != nil {
+				group.Path = "" // a container has its own group at the top
 			}
-			return filepath.Join(tree, "memory", group, "memory.oom_control")
+			return filepath.Join(tree, "memory", group.Path, "memory.oom_control")
 		}
 	}
 	return file

@@ -3,11 +3,11 @@ package backup
 import (
 	"errors"
 	"io"
-	"os"
-	"path/filepath"
 	"runtime"
 	"slices"
 	"testing"
+
+	"github.com/prometheus/procfs"
 
 	"github.com/botnode/botnode/internal/operator/errs"
 )
@@ -26,10 +26,7 @@ func TestRoomInMemory(t *testing.T) {
 		t.Errorf("with %d bytes in use: %v", len(hold), err)
 	}
 	runtime.KeepAlive(hold)
-	groups := filepath.Join(t.TempDir(), "cgroup")
-	if err := os.WriteFile(groups, []byte("4:memory:/old\n0::/a.slice/b.scope\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	groups := []procfs.Cgroup{{HierarchyID: 4, Path: "/old"}, {Path: "/a.slice/b.scope"}}
 	want := []string{"/r/memory/memory.limit_in_bytes", "/r/a.slice/b.scope/memory.max", "/r/a.slice/memory.max", "/r/memory.max"}
 	if got := memoryLimits(groups, "/r"); !slices.Equal(got, want) {
 		t.Errorf("%q", got)

@@ -11,7 +11,10 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/prometheus/procfs"
+
 	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/system/proctable"
 )
 
 // memoryBudget is the machine's memory in bytes, and bounds what a backup may unpack to. A small file can
@@ -64,15 +67,12 @@ func heapBytes() uint64 {
 // control groups' limits, and GOMEMLIMIT.
 func machineMemory() memoryBudget {
 	least := uint64(math.MaxUint64)
-	if b, err := os.ReadFile("/proc/meminfo"); err == nil {
-		for line := range strings.Lines(string(b)) {
-			var kib uint64
-			if n, _ := fmt.Sscanf(line, "MemTotal: %d kB", &kib); n == 1 {
-				least = min(least, kib<<10)
-			}
+	if proc, err := procfs.NewDefaultFS(); err == nil {
+		if info, err := proc.Meminfo(); err == nil && info.MemTotalBytes != nil {
+			least = *info.MemTotalBytes
 		}
 	}
-	for _, file := range memoryLimits("/proc/self/cgroup", "/sys/fs/cgroup") {
+	for _, file := range memoryLimits(proctable.OwnControlGroups(), "/sys/fs/cgroup") {
 		if b, err := os.ReadFile(file); err == nil { //nolint:gosec // the system's own
 			if n, err := strconv.ParseUint(strings.TrimSpace(string(b)), 10, 64); err == nil { // else it is "max"
 				least = min(least, n)
@@ -90,12 +90,11 @@ func machineMemory() memoryBudget {
 
 // memoryLimits lists the files with the memory limits of the process's control group and its ancestors:
 // all of them for cgroup v2, the outermost visible one for v1.
-func memoryLimits(own, root string) []string {
+func memoryLimits(own []procfs.Cgroup, root string) []string {
 	files := []string{filepath.Join(root, "memory", "memory.limit_in_bytes")}
-	b, _ := os.ReadFile(own) //nolint:gosec // the system's own; without it there is no more to see
-	for line := range strings.Lines(string(b)) {
-		group, ok := strings.CutPrefix(strings.TrimSpace(line), "0::")
-		for ; ok; group = filepath.Dir(group) {
+	for _, g := range own {
+		isV2 := g.HierarchyID == 0
+		for group := g.Path; isV2; group = filepath.Dir(group) {
 			files = append(files, filepath.Join(root, group, "memory.max"))
 			if group == "/" || group == "." {
 				break

@@ -2,9 +2,9 @@ package crash
 
 import (
 	"fmt"
-	"os"
 	"strings"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
 
@@ -18,20 +18,20 @@ const lockOnFault = 1
 //
 // It locks all files that are mapped, so call it before any data file is.
 func LockProgram() error {
-	mappings, err := os.ReadFile("/proc/self/maps")
+	self, err := procfs.Self()
 	if err != nil {
 		return err
 	}
-	for line := range strings.Lines(string(mappings)) {
-		isOfFile := strings.Contains(line, " /")
+	mappings, err := self.ProcMaps()
+	if err != nil {
+		return err
+	}
+	for _, m := range mappings {
+		isOfFile := strings.HasPrefix(m.Pathname, "/")
 		if !isOfFile {
 			continue
 		}
-		var start, end uintptr
-		if _, err := fmt.Sscanf(line, "%x-%x", &start, &end); err != nil {
-			return fmt.Errorf("invalid line %q in /proc/self/maps: %w", line, err)
-		}
-		if _, _, errno := unix.Syscall(unix.SYS_MLOCK2, start, end-start, lockOnFault); errno != 0 {
+		if _, _, errno := unix.Syscall(unix.SYS_MLOCK2, m.StartAddr, m.EndAddr-m.StartAddr, lockOnFault); errno != 0 {
 			return fmt.Errorf("mlock2: %w", errno)
 		}
 	}

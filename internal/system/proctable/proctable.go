@@ -10,6 +10,8 @@ import (
 	"strings"
 	"syscall"
 	"time"
+
+	"github.com/prometheus/procfs"
 )
 
 // tick is the unit of the times in /proc. Linux fixes it, whatever the kernel's own clock is.
@@ -43,6 +45,7 @@ func Read() map[int]Process {
 	return table
 }
 
+// read doesn't use procfs, which takes twice the time. The whole table is read every 20 ms while a worker ends.
 func read(name string) (Process, bool) {
 	// The indexes of the fields in /proc/PID/stat, counted from the field after the program's name: proc_pid_stat(5).
 	const state, parent, group, session, threads, started = 0, 1, 2, 3, 17, 19
@@ -85,19 +88,18 @@ func readStart(path string, buffer []byte) []byte {
 
 // SharedMemory returns the part of Memory that is mapped from files, such as the program's code, or is shared memory.
 func (p Process) SharedMemory() uint64 {
-	const sharedPages = 2 // the index of that field: proc_pid_statm(5)
-
-	statm, _ := os.ReadFile("/proc/" + strconv.Itoa(p.PID) + "/statm") // the process may be gone
-	f := strings.Fields(string(statm))
-	if len(f) <= sharedPages {
-		return 0
-	}
-	pages, _ := strconv.ParseUint(f[sharedPages], 10, 64)
-	return pages * uint64(os.Getpagesize())
+	return detail(p.PID, procfs.Proc.Statm).SHRBytes()
 }
 
 // HasVariable reports whether the process was started with a variable, given as NAME=value.
 func (p Process) HasVariable(pair string) bool {
-	all, _ := os.ReadFile("/proc/" + strconv.Itoa(p.PID) + "/environ") // another user's can't be read
-	return slices.Contains(strings.Split(string(all), "\x00"), pair)
+	return slices.Contains(detail(p.PID, procfs.Proc.Environ), pair)
+}
+
+// detail returns what read finds of a process. That is zero if the process is gone, or another user's.
+func detail[T any](pid int, read func(procfs.Proc) (T, error)) (value T) {
+	if proc, err := procfs.NewProc(pid); err == nil {
+		value, _ = read(proc)
+	}
+	return value
 }

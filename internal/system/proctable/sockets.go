@@ -3,8 +3,10 @@ package proctable
 import (
 	"fmt"
 	"os"
-	"strconv"
+	"slices"
 	"strings"
+
+	"github.com/prometheus/procfs"
 )
 
 // SocketsTo returns the TCP sockets of this machine that are connected to a port, named as by Process.Sockets.
@@ -24,13 +26,7 @@ func SocketsTo(port int) map[string]bool {
 }
 
 // Sockets returns the names of the sockets that the process has open.
-func (p Process) Sockets() (names []string) {
-	dir := "/proc/" + strconv.Itoa(p.PID) + "/fd/"
-	entries, _ := os.ReadDir(dir) // the process may be gone, or another user's
-	for _, e := range entries {
-		if name, _ := os.Readlink(dir + e.Name()); strings.HasPrefix(name, "socket:") {
-			names = append(names, name)
-		}
-	}
-	return names
+func (p Process) Sockets() []string {
+	open := detail(p.PID, procfs.Proc.FileDescriptorTargets)
+	return slices.DeleteFunc(open, func(name string) bool { return !strings.HasPrefix(name, "socket:") })
 }
