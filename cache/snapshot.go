@@ -104,14 +104,6 @@ func (cp *Capture) Release() {
 	cp.v = nil
 }
 
-// Digest returns the digest of the captured state, or none after Release.
-func (cp *Capture) Digest() Digest {
-	if v := cp.held(); v != nil {
-		return v.sum
-	}
-	return Digest{}
-}
-
 // held returns the captured state, or nil after Release.
 func (cp *Capture) held() *view {
 	cp.mu.Lock()

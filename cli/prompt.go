@@ -37,7 +37,6 @@ const (
 	keyCtrlC     = 0x03
 	keyCtrlD     = 0x04
 	keyCtrlU     = 0x15
-	keyEscape    = 0x1b
 	keyBackspace = 0x7f
 )
 

@@ -19,13 +19,8 @@ func (r *Replica) Released() (released bool) {
 	return released
 }
 
-// WhileReleased calls f each time the bots may run, with a context that ends when they are held again. WhileReleased
-// returns when ctx has ended.
-func (r *Replica) WhileReleased(ctx context.Context, f func(context.Context)) {
-	r.While(ctx, func(s *fsm.State) bool { return s.BotsHeld == "" }, f)
-}
-
-// While is WhileReleased for any condition that changes only with the topology.
+// While calls f each time a condition begins to hold, with a context that ends when it holds no more. The condition may
+// change only with the topology. While returns when ctx has ended.
 func (r *Replica) While(ctx context.Context, holds func(*fsm.State) bool, f func(context.Context)) {
 	for r.AwaitTopology(ctx, holds) == nil && ctx.Err() == nil {
 		holding, cancel := context.WithCancel(ctx)

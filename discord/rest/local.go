@@ -48,13 +48,6 @@ func newLocalLimiter(globalPerSecond int) *localLimiter {
 	return l
 }
 
-// setGlobal changes the global limit. If it has risen, waiting requests may go at once.
-func (l *localLimiter) setGlobal(perSecond int) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.setLimit(perSecond, time.Now())
-}
-
 func (l *localLimiter) setLimit(perSecond int, now time.Time) {
 	for _, lane := range l.lanes[:identities] {
 		lane.limit = perSecond

@@ -120,6 +120,11 @@ func BenchmarkRoundTrip(b *testing.B) {
 func TestGlobalLimitChangesWhileRequestsWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		rt, _ := scripted(t, Options{GlobalPerSecond: 2})
+		setLimit := func(perSecond int) {
+			rt.local.mu.Lock()
+			defer rt.local.mu.Unlock()
+			rt.local.setLimit(perSecond, time.Now())
+		}
 		burst := func(n int) time.Duration {
 			start := time.Now()
 			var wg sync.WaitGroup
@@ -134,13 +139,13 @@ func TestGlobalLimitChangesWhileRequestsWait(t *testing.T) {
 		}
 		go func() {
 			time.Sleep(500 * time.Millisecond)
-			rt.SetGlobalPerSecond(100)
+			setLimit(100)
 		}()
 		if took := burst(8); took > time.Second {
 			t.Errorf("8 requests took %v after the limit had risen", took)
 		}
 		time.Sleep(2 * time.Second)
-		rt.SetGlobalPerSecond(1)
+		setLimit(1)
 		if took := burst(4); took < 3*time.Second {
 			t.Errorf("4 requests took %v under a limit of 1", took)
 		}

@@ -97,14 +97,6 @@ func (t *RoundTripper) Close() {
 	}
 }
 
-// SetGlobalPerSecond changes the bot's global limit; n must be above 0. It has no effect if
-// Options.Limiter was set.
-func (t *RoundTripper) SetGlobalPerSecond(n int) {
-	if t.local != nil && n > 0 {
-		t.local.setGlobal(n)
-	}
-}
-
 // RoundTrip implements [http.RoundTripper]. It returns the API's answer whatever its status, except for a
 // 429 that it waits out and retries. A route that keeps refusing is paused: see PauseAfter. Its own errors are
 // ErrRateLimited, ErrInvalidLimit, ErrUnauthorized, ErrNoToken, ErrWebhookGone, ErrPath, ErrClosed, ErrMemory, and

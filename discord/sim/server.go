@@ -13,9 +13,6 @@ import (
 	"time"
 )
 
-// ErrClosed means that the Server isn't running.
-var ErrClosed = errors.New("sim: server is not running")
-
 // Server is one simulated Discord. New makes it, Start serves it, Close ends it.
 // All methods may be called from any goroutine.
 type Server struct {

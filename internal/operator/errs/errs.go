@@ -33,8 +33,6 @@ var (
 	ErrBotRequired = errors.New("the cluster has several bots: specify one")
 	// ErrNotHealthy is returned by a check that found problems.
 	ErrNotHealthy = errors.New("not healthy")
-	// ErrClosed is returned by a server that was stopped.
-	ErrClosed = errors.New("the admin API has been shut down")
 	// ErrInsecureBind rejects serving the API beyond loopback without a token.
 	ErrInsecureBind = errors.New("refusing to serve the admin API on a non-loopback address without a token")
 	// ErrPlainBind rejects serving the API beyond loopback without TLS, which would expose tokens.
