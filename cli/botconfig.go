@@ -59,7 +59,10 @@ var fieldSetters = map[string]func(c botConfig, value string) error{
 }
 
 // fieldDecoders read the settings whose values have a structure, and which only a file can set.
-var fieldDecoders = map[string]func(c *fsm.Config, n *yaml.Node) error{"presence": decodePresence, "caches": decodeCaches}
+var fieldDecoders = map[string]func(c *fsm.Config, n *yaml.Node) error{
+	"presence": decodePresence,
+	"caches":   decodeCaches,
+}
 
 // set gives a setting the value that a person has typed.
 func (c botConfig) set(row setting.Row, text string) error {
