@@ -12,6 +12,7 @@ import (
 
 	"github.com/botnode/botnode/cli"
 	"github.com/botnode/botnode/cli/dev"
+	"github.com/botnode/botnode/cli/input"
 	"github.com/botnode/botnode/internal/author/settings"
 	"github.com/botnode/botnode/node"
 )
@@ -33,7 +34,7 @@ func (b *Bot) Run(ctx context.Context, args []string) int {
 // Program adapts a bot for package cli. It is for programs that build their own command line, and for package
 // botnodetest. Each node needs a Program of its own; Main and Run make theirs.
 func Program(b *Bot) cli.Program {
-	rt := newRuntime(b, cli.DefaultBot)
+	rt := newRuntime(b, input.DefaultBot)
 	p := cli.Program{Named: rt.named, Configure: b.settingsFrom, Commands: b.commandNames(), Program: node.Program{
 		Intents: b.intents(), Interests: b.interests(), Listening: b.listening(),
 		Handlers: rt, Attach: rt.attach, Lead: rt.lead,

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/cli/start"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/base/pause"
 )
@@ -55,7 +56,7 @@ func TestARestoreShowsFilesAndReleases(t *testing.T) {
 
 // farHost takes each request to the node at addr.
 type farHost struct {
-	Host
+	start.Host
 	addr string
 }
 

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/botnode/botnode/cli/input"
+	"github.com/botnode/botnode/cli/start"
 	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/operator/setting"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -72,7 +74,7 @@ func TestCheckRefusesWhatStartDoes(t *testing.T) {
 		path := write(t, yml)
 		run := func(args ...string) string {
 			var stderr output
-			code := Run(ctx, Options{Args: args, Stderr: &stderr, LookupEnv: env(map[string]string{"DISCORD_TOKEN": secret}), Builtins: map[string]func() Program{"ping": nil}})
+			code := Run(ctx, Options{Args: args, Stderr: &stderr, LookupEnv: env(map[string]string{"DISCORD_TOKEN": secret}), Builtins: map[string]func() start.Program{"ping": nil}})
 			said, _, _ := strings.Cut(stderr.String(), "\n")
 			if code != errs.ExitUsage {
 				t.Errorf("%s: %.200q: exit code %d: %s", args[0], yml, code, said)
@@ -83,13 +85,13 @@ func TestCheckRefusesWhatStartDoes(t *testing.T) {
 			t.Errorf("%.200q:\n  check: %s\n  start: %s", yml, check, start)
 		}
 	}
-	for _, d := range flags(scopeStart) {
-		anyPath := d.key() == "backup_dir" || d.key() == "data_key_file" || strings.HasSuffix(d.key(), "token_file")
-		if d.noFile || anyPath || d.key() == "alert_webhook_file" {
+	for _, d := range input.InScope(input.ScopeStart) {
+		anyPath := d.Key() == "backup_dir" || d.Key() == "data_key_file" || strings.HasSuffix(d.Key(), "token_file")
+		if d.NoFile || anyPath || d.Key() == "alert_webhook_file" {
 			continue // any path may be right, on another machine
 		}
-		if len(badValues[d.key()]) == 0 {
-			t.Errorf("no bad values for %s", d.key())
+		if len(badValues[d.Key()]) == 0 {
+			t.Errorf("no bad values for %s", d.Key())
 		}
 	}
 	for key, values := range badValues {
@@ -126,7 +128,7 @@ func TestFlagsAsTyped(t *testing.T) {
 	vars := map[string]string{"DISCORD_TOKEN": secret, "BOTNODE_WEIGHT": "0070", "BOTNODE_CONFIG": write(t, "id: 0123\nbootstrap: yes\nmax_shards: 010\nbots: {default: {max_attempts: 010, failback: on, retain_bytes: 1_000}}\n")}
 	c, err := configOf(t, Options{}, vars, "--max-backlog", "0256", "--sync-nodes", "1.10,007")
 	must(t, err)
-	n, seed := c.node, c.node.Bots[0].Seed
+	n, seed := c.Node, c.Node.Bots[0].Seed
 	if n.ID != "0123" || !n.Bootstrap || n.MaxShards != 10 || n.Weight != 70 || n.MaxBacklog != 256<<20 || !slices.Equal(n.SyncNodes, []string{"1.10", "007"}) {
 		t.Errorf("%+v", n)
 	}

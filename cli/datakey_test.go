@@ -9,7 +9,7 @@ import (
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
-	"github.com/botnode/botnode/internal/storage/datakey"
+	"github.com/botnode/botnode/cli/terminal"
 )
 
 func TestDataKeyFile(t *testing.T) {
@@ -24,7 +24,7 @@ func TestDataKeyFile(t *testing.T) {
 		if given.flag != "" {
 			args = []string{"--data-key-file", given.flag}
 		}
-		if c, err := configOf(t, Options{}, vars, args...); err != nil || len(c.node.OutsideKeys) != 1 {
+		if c, err := configOf(t, Options{}, vars, args...); err != nil || len(c.Node.OutsideKeys) != 1 {
 			t.Errorf("%+v: %v", given, err)
 		}
 	}
@@ -34,20 +34,9 @@ func TestDataKeyFile(t *testing.T) {
 		write(t, "short"): "at least 32", secret: "you passed the key itself", key: "inside the data directory",
 	} {
 		_, err := configOf(t, Options{}, vars, "--data-key-file", bad)
-		_, usage := errors.AsType[*usageError](err)
+		_, usage := errors.AsType[*terminal.UsageError](err)
 		if !usage || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), secret) {
 			t.Errorf("%s: %v", bad, err)
-		}
-	}
-}
-
-// TestKeyErrorsAreNoDamage: they have a code of their own, and an exit code that stops a supervisor's restarts.
-func TestKeyErrorsAreNoDamage(t *testing.T) {
-	for _, cause := range []error{datakey.ErrNeeded, datakey.ErrWrong, datakey.ErrLost} {
-		core, logs := observer.New(zap.WarnLevel)
-		_, usage := errors.AsType[*usageError](classify(explainDataDir(zap.New(core), cause)))
-		if !usage || logs.FilterField(zap.String("code", "data_key_refused")).Len() != 1 {
-			t.Errorf("%v: a usage error: %v, logged %v", cause, usage, logs.All())
 		}
 	}
 }
@@ -69,7 +58,7 @@ func TestBackupsBesideTheData(t *testing.T) {
 		config, err := configOf(t, Options{}, vars, c.args...)
 		must(t, err)
 		core, logs := observer.New(zap.WarnLevel)
-		config.logNotes(zap.New(core))
+		config.LogNotes(zap.New(core))
 		if got := logs.FilterField(zap.String("code", "backups_beside_data")).Len(); got != c.want {
 			t.Errorf("%v: %d warnings", c.args, got)
 		}

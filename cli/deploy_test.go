@@ -2,7 +2,6 @@ package cli
 
 import (
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -14,6 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/cli/deploy"
+	"github.com/botnode/botnode/cli/input"
+	"github.com/botnode/botnode/cli/start"
 	"github.com/botnode/botnode/fsm"
 )
 
@@ -27,7 +29,7 @@ type deployBed struct {
 
 // deployHost sends a token, and loses the first answer to each upload.
 type deployHost struct {
-	Host
+	start.Host
 	tokenFile string
 	uploads   map[string]bool
 }
@@ -62,7 +64,7 @@ func (b *deployBed) acceptDeploys(setup fsm.WorkerSetup) {
 	setup.Node = b.lab.Node("joe").Self()
 	setup.Supervisor = 1
 	setup.AcceptsDeploys = true
-	b.commit(&fsm.SetUpWorker{Bot: DefaultBot, WorkerSetup: setup})
+	b.commit(&fsm.SetUpWorker{Bot: input.DefaultBot, WorkerSetup: setup})
 }
 
 func onDeployBed(t *testing.T, test func(*deployBed)) {
@@ -80,7 +82,7 @@ func onDeployBed(t *testing.T, test func(*deployBed)) {
 func (b *deployBed) as(token string) { b.tokenFile = filepath.Join(b.dir, token) }
 
 func (b *deployBed) await(ok func(*fsm.Bot) bool) {
-	b.must(b.lab.Node("joe").Await(b.ctx, func(s *fsm.State) bool { return ok(s.Bot(DefaultBot)) }))
+	b.must(b.lab.Node("joe").Await(b.ctx, func(s *fsm.State) bool { return ok(s.Bot(input.DefaultBot)) }))
 }
 
 // install reports on the next release.
@@ -92,7 +94,7 @@ func (b *deployBed) install(state fsm.InstallState) (r fsm.Release) {
 	b.seq++
 	output := "ran <" + r.Build + ">\x1b\n"
 	b.commit(&fsm.ReportInstall{
-		Bot: DefaultBot, Node: b.lab.Node("joe").Self(), Release: r.Number, ID: r.ID,
+		Bot: input.DefaultBot, Node: b.lab.Node("joe").Self(), Release: r.Number, ID: r.ID,
 		Install: fsm.Install{State: state, Why: "because", Seq: b.seq, Output: output, Printed: uint64(len(output))},
 	})
 	return r
@@ -181,7 +183,7 @@ func TestFilesCommands(t *testing.T) {
 		}, "files put data/b.db"+from, 0, "active again on joe")
 		b.during(func() {
 			b.await(waits)
-			b.commit(&fsm.ClaimFiles{Bot: DefaultBot, Node: b.lab.Node("joe").Self(), Rev: 2, Claim: 1, Unreplicated: "big"})
+			b.commit(&fsm.ClaimFiles{Bot: input.DefaultBot, Node: b.lab.Node("joe").Self(), Rev: 2, Claim: 1, Unreplicated: "big"})
 			b.end(2, fsm.CopyGone, "")
 		}, "files put data/c.db"+from, 1, "weren't taken: big")
 
@@ -222,7 +224,7 @@ func TestFilesAreNotReplacedInSilence(t *testing.T) {
 		b.run(put+"/a.db", 2, "another version of data/a-wal", "--yes")
 		b.run(put+"/bot.js --yes", 0, "replaced data/a, data/a-wal; to undo this")
 		b.during(b.serves(1, 0), "deploy "+b.dir, 0, "new in this release: new.js\n", "the nodes have it")
-		b.commit(&fsm.ClaimFiles{Bot: DefaultBot, Node: b.lab.Node("joe").Self(), Rev: 4, Claim: 1})
+		b.commit(&fsm.ClaimFiles{Bot: input.DefaultBot, Node: b.lab.Node("joe").Self(), Rev: 4, Claim: 1})
 		b.as("ops")
 		b.run("files get data/a --out -", 0, `^bot.js\s*$`)
 		b.run("files get data --out -", 1, "not a single file")
@@ -244,27 +246,9 @@ func TestAnAuthorsDeployCommandStays(t *testing.T) {
 	}
 }
 
-func TestNodeURLs(t *testing.T) {
-	for _, tt := range []struct{ own, http, cluster, want string }{
-		{"http://127.0.0.1:7201", "127.0.0.1:7202", "127.0.0.1:7102", "[127.0.0.1:7202]"},
-		{"localhost:9000", "127.0.0.1:7202", "127.0.0.1:7102", "[]"},
-		{"http://127.0.0.1:7201", "127.0.0.1:7202", "10.0.0.2:7101", "[]"},
-		{"http://127.0.0.1:7201", "10.0.0.2:7201", "10.0.0.2:7101", "[]"},
-		{"https://joe:7201", "127.0.0.1:7201", "10.0.0.2:7101", "[]"},
-		{"https://joe:7201", "0.0.0.0:7201", "10.0.0.2:7101", "[https://10.0.0.2:7201]"},
-	} {
-		st := api.Status{ID: "joe", Nodes: []api.Node{
-			{ID: "joe", HTTPAddr: "0.0.0.0:7201"}, {ID: "mike", HTTPAddr: tt.http, ClusterAddr: tt.cluster},
-		}}
-		if got := fmt.Sprint(nodeURLs(tt.own, &st)[1:]); got != tt.want {
-			t.Errorf("%v: %s", tt, got)
-		}
-	}
-}
-
 func TestInstallLog(t *testing.T) {
 	var out strings.Builder
-	log := installLog{newApp(Options{Stdout: &out}).printer, map[string]api.NodeInstall{}}
+	log := deploy.InstallLog{Printer: newApp(Options{Stdout: &out}).Printer, Shown: map[string]api.NodeInstall{}}
 	for _, in := range []api.NodeInstall{
 		{State: "waiting"},
 		{State: "running", Why: "npm ci", Output: "a\n", Printed: 2},
@@ -273,9 +257,9 @@ func TestInstallLog(t *testing.T) {
 		{State: "done", Output: "A\n", Printed: 2},
 	} {
 		in.Node = "j"
-		log.show([]api.NodeInstall{in})
+		log.Show([]api.NodeInstall{in})
 	}
-	log.show(nil)
+	log.Show(nil)
 	if !strings.HasPrefix(out.String(), "j: npm ci\nj | a\nj | b\nj | (2 B left out)\nj | d\nj | A\nj: done\nj: down") {
 		t.Error(out.String())
 	}

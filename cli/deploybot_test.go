@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/cli/deploy"
 	"github.com/botnode/botnode/internal/hosts/project"
 	"github.com/botnode/botnode/internal/operator/errs"
 )
@@ -56,12 +57,12 @@ func TestADeployWithAnotherBotsTokenAsks(t *testing.T) {
 		}
 		var out strings.Builder
 		a := newApp(Options{Stdout: &out, Stderr: &out, LookupEnv: vars})
-		a.target.botFolder = tt.dir
-		plan := deployPlan{printer: a.printer}
+		a.Target.BotFolder = tt.dir
+		plan := deploy.DeployPlan{Printer: a.Printer}
 		if tt.typed != "" {
-			plan.answers = bufio.NewReader(strings.NewReader(tt.typed))
+			plan.Answers = bufio.NewReader(strings.NewReader(tt.typed))
 		}
-		err := deployCommands{a.caller}.confirmBot(t.Context(), &api.Client{BaseURL: node.URL}, &plan, tt.yes)
+		err := deploy.DeployCommands{Caller: a.Caller}.ConfirmBot(t.Context(), &api.Client{BaseURL: node.URL}, &plan, tt.yes)
 		said := fmt.Sprint(out.String(), err, errs.Hint(err))
 		if (err != nil) != tt.refused || !strings.Contains(said, tt.says) || strings.Contains(said, ".Secret.") {
 			t.Errorf("step %d: %s", i, said)

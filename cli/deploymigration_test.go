@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/cli/input"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
@@ -32,7 +33,7 @@ func (b *deployBed) migration() (ref fsm.ExecRef) {
 	b.end(1, fsm.CopyGone, "")
 	b.await(func(bot *fsm.Bot) bool {
 		e, isGiven := bot.LoneExec()
-		ref = fsm.ExecRef{Bot: DefaultBot, ID: e.ID, Node: e.Node}
+		ref = fsm.ExecRef{Bot: input.DefaultBot, ID: e.ID, Node: e.Node}
 		return isGiven
 	})
 	b.commit(&fsm.BeginMigration{ExecRef: ref})
@@ -119,7 +120,7 @@ func TestEmptyMigrateDeploysWithoutOne(t *testing.T) {
 func TestMigrationNamesTheFilesThatAreNotSaved(t *testing.T) {
 	onDeployBed(t, func(b *deployBed) {
 		b.commit(&fsm.ReportFolder{
-			Bot: DefaultBot, Node: b.lab.Node("joe").Self(), Folder: fsm.Folder{StateFiles: []string{"xp.json"}},
+			Bot: input.DefaultBot, Node: b.lab.Node("joe").Self(), Folder: fsm.Folder{StateFiles: []string{"xp.json"}},
 		})
 		b.run("deploy "+b.dir+" --migrate up --timeout 1s", 3, "saved before a migration, so not xp.json")
 	})

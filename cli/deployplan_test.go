@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/cli/deploy"
+	"github.com/botnode/botnode/cli/input"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/internal/workerfiles/pack"
@@ -40,12 +42,12 @@ func TestFirstDeployAsks(t *testing.T) {
 		{typed: "y\ny\n", list: served, want: "false [] false", says: "the release has no dist"},
 	} {
 		var out strings.Builder
-		p := deployPlan{
-			printer: newApp(Options{Stdout: &out, Stderr: &out}).printer, packed: packed, list: &tt.list,
-			answers: bufio.NewReader(strings.NewReader(tt.typed)), options: &api.DeployOptions{},
+		p := deploy.DeployPlan{
+			Printer: newApp(Options{Stdout: &out, Stderr: &out}).Printer, Packed: packed, List: &tt.list,
+			Answers: bufio.NewReader(strings.NewReader(tt.typed)), Options: &api.DeployOptions{},
 		}
-		refused := p.decide(t.Context()) != nil
-		got := fmt.Sprint(p.options.Build != nil, p.secrets, refused)
+		refused := p.Decide(t.Context()) != nil
+		got := fmt.Sprint(p.Options.Build != nil, p.Secrets, refused)
 		if got != tt.want || !strings.Contains(out.String(), tt.says) {
 			t.Errorf("%q: %s, want %s and %q in:\n%s", tt.typed, got, tt.want, tt.says, &out)
 		}
@@ -140,7 +142,7 @@ func TestDeployKeepsWhatTheBotHasRewritten(t *testing.T) {
 		writeInto(b.T, b.dir, "games.json=live", "levels.json=live", "new.png=live",
 			`botnode-releases/node-joe/written.json={"games.json": {}, "new.png": {}}`)
 		b.commit(&fsm.ReportFolder{
-			Bot: DefaultBot, Node: b.lab.Node("joe").Self(), Folder: fsm.Folder{StateFiles: []string{"levels.json"}},
+			Bot: input.DefaultBot, Node: b.lab.Node("joe").Self(), Folder: fsm.Folder{StateFiles: []string{"levels.json"}},
 		})
 		b.during(b.serves(2, 1), "deploy "+b.dir, 0, "left out new.png: the bot has written it")
 		b.await(func(bot *fsm.Bot) bool {
@@ -210,7 +212,7 @@ func TestTheEndOfAFirstTrialIsTold(t *testing.T) {
 		b.must(b.lab.Add(b.ctx, "mike"))
 		mike := b.lab.Node("mike")
 		emptyFolder := fsm.WorkerSetup{Node: mike.Self(), Supervisor: 2, AcceptsDeploys: true, NeedsRelease: true}
-		b.commit(&fsm.SetUpWorker{Bot: DefaultBot, WorkerSetup: emptyFolder})
+		b.commit(&fsm.SetUpWorker{Bot: input.DefaultBot, WorkerSetup: emptyFolder})
 		const told = "isn't rolled back, because node mike has no program"
 		b.during(b.failsItsTrial(), "deploy --watch 1m "+b.dir, 6, told)
 		b.logs(told)

@@ -1,10 +1,9 @@
-// Package cli (not public API) is the command line: `botnode start`, which runs a node, and the commands that speak
-// to a running node's admin API.
+// Package cli (not public API) is the command line. It puts together the commands of the packages below it, and has the
+// help, `botnode setup`, and the tests that run whole commands.
 //
-// One table of flags (flagtable.go) makes the flags, the BOTNODE_ environment, the keys of the
-// configuration file, completion and docs/reference.md, so that they can't differ. A flag overrides
-// the environment, and the environment overrides the file.
+// The commands are in start, deploy, inspect, cluster, backup and config. They stand on three packages: terminal for
+// the output, input for flags and the configuration file, and remote for reaching a node.
 //
-// The package decides nothing about clusters and holds no handlers: a program's handlers come in
-// through Options. It never takes a Discord token as a flag's value, and prints none.
+// The command line decides nothing about clusters and holds no handlers: a program's handlers come in through Options.
+// It never takes a Discord token as a flag's value, and prints none.
 package cli

@@ -15,6 +15,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/botnode/botnode/admin"
+	"github.com/botnode/botnode/cli/input"
+	"github.com/botnode/botnode/cli/start"
 	"github.com/botnode/botnode/internal/diagnostics/metrics"
 	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/operator/setting"
@@ -28,38 +30,38 @@ func reference(extra []*cobra.Command) string {
 	var b strings.Builder
 	b.WriteString("# Reference\n\nThis page is generated from the code by `go test ./cli -run Reference -update`.\n")
 	explained := map[string]bool{} // the explanations in the table of start
-	section := func(title, intro string, scopes ...scope) {
+	section := func(title, intro string, scopes ...input.Scope) {
 		fmt.Fprintf(&b, "\n## %s\n\n%s\n\n| flag | environment | file key | default | |\n|---|---|---|---|---|\n", title, intro)
-		for _, d := range flags(scopes...) {
-			key := "`" + d.key() + "`"
+		for _, d := range input.InScope(scopes...) {
+			key := "`" + d.Key() + "`"
 			switch {
-			case d.noFile || d.scope == scopeGlobal || scopes[0] == scopeRun:
+			case d.NoFile || d.Scope == input.ScopeGlobal || scopes[0] == input.ScopeRun:
 				key = ""
-			case d.scope == scopeSeed:
-				key = "`bots: NAME: " + d.key() + "`"
+			case d.Scope == input.ScopeSeed:
+				key = "`bots: NAME: " + d.Key() + "`"
 			}
-			usage := pipes(d.usage)
-			if scopes[0] == scopeStart {
+			usage := pipes(d.Usage)
+			if scopes[0] == input.ScopeStart {
 				explained[usage] = true
 			} else if explained[usage] {
 				usage = "as for `start`"
 			}
 			fmt.Fprintf(&b, "| `--%s` | `%s` | %s | %s | %s |\n",
-				strings.TrimSpace(d.name+" "+pipes(d.value)), d.env(), key, defaultText(d.def), usage)
+				strings.TrimSpace(d.Name+" "+pipes(d.Value)), d.Env(), key, defaultText(d.Def), usage)
 		}
 	}
 	section("start", "Precedence: flag, environment, file. No flag takes a token as its value.\n\n"+
 		"In all three, write a duration as `90s`, `1h30m`, `1d` or `2w`. "+
 		"Write a size as `256MiB`: `Mi` and `M` are the same, "+
 		"and `MB` is a million bytes. A path may begin with `~`. An unknown `BOTNODE_*` variable "+
-		"causes a warning.", scopeStart)
-	section("start: seeds of the bot's configuration", "These set the initial configuration of a new bot. Once the bot exists, change it with `botnode config`.", scopeSeed)
-	section("run", "Pass the client key in `BOTNODE_CLIENT_KEY` or `--client-key-file`.", scopeRun)
-	section("Every command that speaks to a node", "Pass the admin token in `BOTNODE_ADMIN_TOKEN` or `BOTNODE_ADMIN_TOKEN_FILE`.", scopeGlobal)
+		"causes a warning.", input.ScopeStart)
+	section("start: seeds of the bot's configuration", "These set the initial configuration of a new bot. Once the bot exists, change it with `botnode config`.", input.ScopeSeed)
+	section("run", "Pass the client key in `BOTNODE_CLIENT_KEY` or `--client-key-file`.", input.ScopeRun)
+	section("Every command that speaks to a node", "Pass the admin token in `BOTNODE_ADMIN_TOKEN` or `BOTNODE_ADMIN_TOKEN_FILE`.", input.ScopeGlobal)
 	b.WriteString("\n## A bot's section in the file\n\nThese keys go under `bots: NAME:`. `start` uses them for a new bot, and `config apply` for an existing one. " +
 		"A key can be set once its [rules version](upgrade.md#features-that-need-a-rules-version) is active.\n")
 	settingTable(&b, setting.Replicated, setting.OverridesFlag, setting.Local)
-	fmt.Fprintf(&b, "| `%s` | | your own settings for this bot, which override the top-level `%s:`; local to this node, not replicated | at the node's next start | |\n", appKey, appKey)
+	fmt.Fprintf(&b, "| `%s` | | your own settings for this bot, which override the top-level `%s:`; local to this node, not replicated | at the node's next start | |\n", input.AppKey, input.AppKey)
 	b.WriteString("\n## A bot's secret settings\n\n`botnode config set KEY` asks for the value. No file has these keys.\n")
 	settingTable(&b, setting.Secret)
 	commandTables(&b, newApp(Options{Extra: extra}).root)
@@ -92,7 +94,7 @@ func settingTable(b *strings.Builder, scopes ...setting.Scope) {
 			rules = fmt.Sprint(row.Rules)
 		}
 		fmt.Fprintf(b, "| `%s` | %s | %s | %s | %s |\n",
-			row.Key, shownValue(row, row.Default), pipes(description), row.Effect, rules)
+			row.Key, input.ShownValue(row, row.Default), pipes(description), row.Effect, rules)
 	}
 }
 
@@ -107,7 +109,7 @@ func commandTables(b *strings.Builder, root *cobra.Command) {
 		}
 		var names []string
 		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
-			if !fromTable(f) && !f.Hidden && f.Name != helpAllFlag {
+			if !input.FromTable(f) && !f.Hidden && f.Name != helpAllFlag {
 				names = append(names, "`--"+f.Name+"`")
 			}
 		})
@@ -188,42 +190,17 @@ func limitTable(b *strings.Builder) {
 
 func limits() [][3]string {
 	files := [][3]string{
-		{"a configuration file", fmt.Sprintf("%d MiB", maxFile>>20), ""},
-		{"a token file", fmt.Sprintf("%d bytes", maxTokenFile), ""},
+		{"a configuration file", fmt.Sprintf("%d MiB", input.MaxFile>>20), ""},
+		{"a token file", fmt.Sprintf("%d bytes", input.MaxTokenFile), ""},
 		{"what the handlers of an event write to the store", fmt.Sprintf("%d MiB, compressed", transport.MaxMessage>>20), ""},
 	}
 	bundle := [][3]string{
-		{"a node's log in a bundle", fmt.Sprintf("the last %d MiB", maxLogTail>>20), ""},
+		{"a node's log in a bundle", fmt.Sprintf("the last %d MiB", start.MaxLogTail>>20), ""},
 		{"another node's part of a bundle (replaced by an error if it exceeds this)", fmt.Sprintf(
 			"about %d MiB, compressed, within %.0f s after the profile", transport.MaxMessage*3/4>>20,
 			report.BundleTimeout.Seconds()), ""},
 	}
 	return slices.Concat(files, admin.Limits(), bundle, proxy.Limits())
-}
-
-// TestLimitsSayWhatIsSaid: the words in the table of limits are those of a refusal.
-func TestLimitsSayWhatIsSaid(t *testing.T) {
-	var code strings.Builder
-	for _, dir := range []string{
-		"admin", "fsm", "node", "proxy", "proxy/api",
-		"internal/input/kvjson", "internal/operator/errs", "internal/workerfiles/filetar",
-	} {
-		files, err := filepath.Glob(filepath.Join("..", dir, "*.go"))
-		must(t, err)
-		for _, path := range files {
-			if name := filepath.Base(path); strings.HasSuffix(name, "_test.go") || name == "limits.go" {
-				continue
-			}
-			text, err := os.ReadFile(path)
-			must(t, err)
-			code.Write(text)
-		}
-	}
-	for _, l := range limits() {
-		if !strings.Contains(code.String(), l[2]) {
-			t.Errorf("%s: nothing says %q", l[0], l[2])
-		}
-	}
 }
 
 // pipes keeps a text inside its cell of a table.
@@ -268,30 +245,6 @@ func CheckReference(t *testing.T, extra ...*cobra.Command) {
 	have, err := os.ReadFile(path)
 	if err != nil || string(have) != want {
 		t.Errorf("docs/reference.md is not current (%v): go test ./cli -run Reference -update", err)
-	}
-}
-
-// TestFlagTable: every flag of start and every global flag is in the table, and
-// no two share a variable.
-func TestFlagTable(t *testing.T) {
-	seen := map[string]bool{"BOTNODE_TOKEN": true, "BOTNODE_ADMIN_TOKEN": true, "BOTNODE_ADMIN_TOKEN_FILE": true}
-	for _, d := range flags(scopeGlobal, scopeStart, scopeSeed, scopeRun) {
-		if seen[d.env()] {
-			t.Errorf("%s is taken twice", d.env())
-		}
-		seen[d.env()] = true
-		if strings.Contains(d.name, "token") && !strings.HasSuffix(d.name, "token-file") {
-			t.Errorf("--%s: a token is never a flag's value", d.name)
-		}
-	}
-	for _, name := range []string{
-		"id", "data-dir", "cluster-addr", "advertise-addr", "http-addr", "http-tls-cert", "http-tls-key", "proxy-addr", "proxy-public-url", "proxy-tls-cert", "proxy-tls-key", "metrics-addr", "bootstrap", "join", "bootstrap-expect",
-		"sync-nodes", "sync-timeout", "config", "token-file", "builtin", "log-level", "log-format", "insecure", "discord-api", "shards",
-		"intents", "placement", "failback", "failback-after", "weight", "max-shards", "backup-dir", "backup-every", "backup-keep",
-	} {
-		if startFlags().Lookup(name) == nil {
-			t.Errorf("start has no --%s", name)
-		}
 	}
 }
 

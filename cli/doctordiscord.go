@@ -13,13 +13,17 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/botnode/botnode/cli/discordcheck"
+	"github.com/botnode/botnode/cli/input"
+	"github.com/botnode/botnode/cli/inspect"
+	"github.com/botnode/botnode/cli/terminal"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/rest"
 )
 
 func (a *app) doctorDiscord() *cobra.Command {
 	c := &cobra.Command{
-		Use: "discord CHANNEL", Short: "Check that Discord behaves as the guarantees assume", Args: exactly("CHANNEL"),
+		Use: "discord CHANNEL", Short: "Check that Discord behaves as the guarantees assume",
+		Args: terminal.Exactly("CHANNEL"),
 		Long: "Check resumed sessions, nonces and deferred interactions with a test bot, in about three minutes. " +
 			"CHANNEL is the ID or link of a text channel, where you are asked to click a button. No node is needed. " +
 			"The command deletes its messages, and leaves the bot's commands alone. " +
@@ -34,16 +38,16 @@ func (a *app) doctorDiscord() *cobra.Command {
 	c.RunE = func(cmd *cobra.Command, args []string) error {
 		o, err := a.discordOptions(cmd.Flags(), args[0])
 		if err != nil {
-			return &usageError{err}
+			return &terminal.UsageError{Err: err}
 		}
 		o.ClickTimeout = *click
 		if o.ClickTimeout < 0 {
-			return usagef("--click-timeout must not be negative")
+			return terminal.Usagef("--click-timeout must not be negative")
 		}
 		ctx, stop := a.untilSignal(cmd.Context())
 		defer stop()
-		d := &doctor{a: a.caller, quiet: *asJSON}
-		return d.finish(d.examineDiscord(ctx, o, cmp.Or(a.o.Library, a.version)))
+		d := &inspect.Doctor{Caller: a.Caller, Quiet: *asJSON}
+		return d.Finish(examineDiscord(ctx, d, o, cmp.Or(a.o.Library, a.Version)))
 	}
 	return c
 }
@@ -56,24 +60,24 @@ func (a *app) discordOptions(fs *pflag.FlagSet, channel string) (o discordcheck.
 	if err != nil || o.Channel == 0 { // not quoted, since it may be a misplaced token
 		return o, errors.New("CHANNEL must be a channel's ID or link: right-click the channel, and choose Copy Link")
 	}
-	if voice := text(fs, "voice-channel"); voice != "" {
+	if voice := input.Text(fs, "voice-channel"); voice != "" {
 		if o.VoiceChannel, err = discord.ParseSnowflake(channelLink.ReplaceAllString(voice, "")); err != nil {
 			return o, errors.New("--voice-channel must be a channel's ID or link")
 		}
 	}
-	api, _ := a.env("BOTNODE_DISCORD_API")
+	api, _ := a.Env("BOTNODE_DISCORD_API")
 	api = cmp.Or(api, rest.DefaultBaseURL)
 	if fs.Changed("discord-api") {
-		api = text(fs, "discord-api")
+		api = input.Text(fs, "discord-api")
 	}
-	if o.API, err = parseAPI(api); err != nil {
+	if o.API, err = input.ParseAPI(api); err != nil {
 		return o, fmt.Errorf("--discord-api: %w", err)
 	}
 	if a.o.Host != nil {
 		o.Dial = a.o.Host.DialContext
 	}
-	o.Token, err = a.env.botToken(text(fs, "token-file"), "BOTNODE_TOKEN", "DISCORD_TOKEN")
-	if errors.Is(err, errNoToken) { // the advice in errNoToken only applies to starting a node
+	o.Token, err = a.Env.BotToken(input.Text(fs, "token-file"), "BOTNODE_TOKEN", "DISCORD_TOKEN")
+	if errors.Is(err, input.ErrNoToken) { // the advice in errNoToken only applies to starting a node
 		err = errors.New("no bot token: set BOTNODE_TOKEN or DISCORD_TOKEN to a test bot's, or pass --token-file")
 	}
 	return o, err
@@ -82,7 +86,7 @@ func (a *app) discordOptions(fs *pflag.FlagSet, channel string) (o discordcheck.
 // untilSignal returns a context that ends at the first signal. A second signal kills the process.
 func (a *app) untilSignal(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(ctx)
-	signals, release := a.start.signals()
+	signals, release := a.start.Signals()
 	go func() {
 		defer release()
 		select {
@@ -94,24 +98,24 @@ func (a *app) untilSignal(ctx context.Context) (context.Context, context.CancelF
 	return ctx, cancel
 }
 
-func (d *doctor) examineDiscord(ctx context.Context, o discordcheck.Options, version string) error {
+func examineDiscord(ctx context.Context, d *inspect.Doctor, o discordcheck.Options, version string) error {
 	target := "discord.com"
 	if o.API != rest.DefaultBaseURL {
 		target = "a custom --discord-api"
 	}
-	d.ok("version", "version: %s on %s/%s, %s, against %s",
-		orDash(version), runtime.GOOS, runtime.GOARCH, time.Now().UTC().Format(time.DateOnly), target)
+	d.Pass("version", "version: %s on %s/%s, %s, against %s",
+		terminal.OrDash(version), runtime.GOOS, runtime.GOARCH, time.Now().UTC().Format(time.DateOnly), target)
 	o.Version = version
-	o.Prompt = func(text string) { d.a.warnf("%s\n", text) }
+	o.Prompt = func(text string) { d.Caller.Warnf("%s\n", text) }
 	o.Report = func(r discordcheck.Result) {
 		switch r.Outcome {
 		case discordcheck.Passed:
-			d.ok(r.Name, "%s: %s", r.Name, r.Message)
+			d.Pass(r.Name, "%s: %s", r.Name, r.Message)
 		case discordcheck.Failed:
-			d.fail(r.Name, r.Hint, "%s: %s", r.Name, r.Message)
+			d.Fail(r.Name, r.Hint, "%s: %s", r.Name, r.Message)
 		case discordcheck.NotChecked:
-			message := fmt.Sprintf("%s: not checked: %s", r.Name, visible(r.Message))
-			d.record(d.a.style.yellow("skip"), doctorCheck{Name: r.Name, Skipped: true, Message: message})
+			message := fmt.Sprintf("%s: not checked: %s", r.Name, terminal.Visible(r.Message))
+			d.Record(d.Caller.Style.Yellow("skip"), inspect.DoctorCheck{Name: r.Name, Skipped: true, Message: message})
 		}
 	}
 	return discordcheck.Run(ctx, o)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/cli/start"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/network/memnet"
 	"github.com/botnode/botnode/internal/testkit/simtest"
@@ -16,7 +17,7 @@ import (
 
 // discordHost is a Host that reaches only a network in memory.
 type discordHost struct {
-	Host
+	start.Host
 	network *memnet.Host
 	signals chan os.Signal
 }

@@ -4,6 +4,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/botnode/botnode/cli/start"
 )
 
 // Two values that have the form of Discord's tokens.
@@ -16,14 +18,14 @@ var (
 func inFolderWith(t *testing.T, text string) {
 	t.Chdir(t.TempDir())
 	text = strings.NewReplacer("@", ownToken, "%", otherToken).Replace(text)
-	must(t, os.WriteFile(envFile, []byte(text), 0o600))
+	must(t, os.WriteFile(start.EnvFile, []byte(text), 0o600))
 }
 
 func wantToken(t *testing.T, want string, vars map[string]string, args ...string) {
 	t.Helper()
 	c, err := configOf(t, Options{}, vars, append(args, "--", "node")...)
 	must(t, err)
-	if got := c.node.Bots[0].Token; got != want {
+	if got := c.Node.Bots[0].Token; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/botnode/botnode/cli/input"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
@@ -113,7 +114,7 @@ func TestEnvNeedsNodesThatAcceptDeploys(t *testing.T) {
 	onWorkerBed(t, 0, func(w *workerBed) {
 		b := withDeployToken(w)
 		b.run("env set A=1", 1, "no node has the bot's command")
-		b.commit(&fsm.SetUpWorker{Bot: DefaultBot, WorkerSetup: fsm.WorkerSetup{Node: b.lab.Node("joe").Self()}})
+		b.commit(&fsm.SetUpWorker{Bot: input.DefaultBot, WorkerSetup: fsm.WorkerSetup{Node: b.lab.Node("joe").Self()}})
 		b.run("env set A=1", 1, "node joe lacks --accept-deploys")
 	})
 }

@@ -6,13 +6,14 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/botnode/botnode/cli/start"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // writeEnvFile writes the folder's .env, and returns the command line that puts it.
 func (b *deployBed) writeEnvFile(text string) (put string) {
-	file := filepath.Join(b.dir, envFile)
+	file := filepath.Join(b.dir, start.EnvFile)
 	b.must(os.WriteFile(file, []byte(text), 0o600))
 	return "files put .env --yes --from " + file
 }
@@ -22,7 +23,7 @@ func (b *deployBed) runWithoutEnvFile(act func(), line string) {
 	b.Helper()
 	go act()
 	code, out, errOut := runOn(b.T, b.host, "", append(strings.Fields(line), "--http", b.addr)...)
-	if code != 0 || strings.Contains(errOut, envFile) {
+	if code != 0 || strings.Contains(errOut, start.EnvFile) {
 		b.Errorf("%s: exit code %d:\n%s%s", line, code, out, errOut)
 	}
 }
@@ -40,7 +41,7 @@ func TestAPutFailsIfAVariableWinsOverTheFile(t *testing.T) {
 
 		b.run("env set NEW=4 OTHER=5 --no-restart", 0, "another value for NEW. The bot gets the variable's")
 		b.runWithInput("NEW=5", "env import --no-restart", 0, "another value for NEW.")
-		b.runWithoutEnvFile(func() {}, "env import --no-restart "+filepath.Join(b.dir, envFile))
+		b.runWithoutEnvFile(func() {}, "env import --no-restart "+filepath.Join(b.dir, start.EnvFile))
 		b.run(put, 0)
 	})
 }

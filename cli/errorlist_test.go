@@ -1,11 +1,10 @@
 package cli
 
 import (
-	"strings"
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/cli/input"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/diagnostics/story"
@@ -19,11 +18,11 @@ func TestErrorsCountTheBotAsNoUser(t *testing.T) {
 		var listed fsm.ErrorList
 		fail := func(user discord.Snowflake, count uint64) {
 			joe.ErrorRecorder().Record(&story.Record{
-				Event: story.Event{Bot: DefaultBot, User: user},
+				Event: story.Event{Bot: input.DefaultBot, User: user},
 				Runs:  []story.Run{{Handler: "chat", End: story.Failed, Err: "no", Began: time.Now()}},
 			})
 			wait.Until(b, "the error is listed", func() bool {
-				_, err := joe.Bot(DefaultBot, func(bot *fsm.Bot) {
+				_, err := joe.Bot(input.DefaultBot, func(bot *fsm.Bot) {
 					self = bot.Cache().SelfID()
 					listed = bot.Errors()
 				})
@@ -36,18 +35,4 @@ func TestErrorsCountTheBotAsNoUser(t *testing.T) {
 			t.Errorf("the errors of one user and of the bot, %d, count as those of %d users", self, users)
 		}
 	})
-}
-
-func TestGroupOfRefusedTokensHasAHint(t *testing.T) {
-	for title, wantsHint := range map[string]bool{
-		"botnode refused GET /gateway/bot with 401: no key (client_key)": true,
-		"Discord refused GET /users/@me: 401 with code 0":                false,
-	} {
-		var out strings.Builder
-		g := api.ErrorGroup{Kind: api.ErrorRefused, Latest: api.Happening{Message: title}}
-		(&printer{out: &out}).printErrorGroup(&g)
-		if strings.Contains(out.String(), "take the token from DISCORD_TOKEN") != wantsHint {
-			t.Errorf("got\n%s", &out)
-		}
-	}
 }

@@ -5,6 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/botnode/botnode/cli/input"
 )
 
 // helpAllFlag asks for the whole help of a command whose --help shows only what is needed every day.
@@ -71,12 +73,12 @@ func addHelpAll(c *cobra.Command, usage string) {
 
 // helpAllValue also sets --help, which is the only flag for which cobra prints help instead of running the command.
 type helpAllValue struct {
-	boolValue
+	input.BoolValue
 	flags *pflag.FlagSet
 }
 
 func (v *helpAllValue) Set(text string) error {
-	if err := v.boolValue.Set(text); err != nil || !v.yes {
+	if err := v.BoolValue.Set(text); err != nil || !v.Yes {
 		return err
 	}
 	return v.flags.Set("help", "true")
@@ -89,7 +91,7 @@ func wantsShortHelp(c *cobra.Command) bool {
 		return false
 	}
 	all, ours := f.Value.(*helpAllValue)
-	return ours && !all.yes
+	return ours && !all.Yes
 }
 
 // usageText returns the short usage of the root command or of start.

@@ -4,6 +4,7 @@ import (
 	"os"
 	"testing"
 
+	"github.com/botnode/botnode/cli/input"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
@@ -19,12 +20,12 @@ func (b *deployBed) restartsWith(old uint64, files ...string) func() {
 			f = bot.Files
 			return true
 		})
-		b.commit(&fsm.ClaimFiles{Bot: DefaultBot, Node: b.lab.Node("joe").Self(), Rev: f.Rev, Claim: 1})
+		b.commit(&fsm.ClaimFiles{Bot: input.DefaultBot, Node: b.lab.Node("joe").Self(), Rev: f.Rev, Claim: 1})
 		changes := fileset.Changes{}
 		for _, path := range files {
 			changes[path] = &fileset.File{Path: path, Contents: fileset.Of([]byte(path))}
 		}
-		cut := fsm.WriteFiles{Bot: DefaultBot, Rev: f.Rev + 1, ID: old, Claim: 1, Paths: f.InForce}
+		cut := fsm.WriteFiles{Bot: input.DefaultBot, Rev: f.Rev + 1, ID: old, Claim: 1, Paths: f.InForce}
 		for write := range cut.Commands(f.Set, f.Set.With(changes)) {
 			b.commit(write)
 		}
@@ -35,7 +36,7 @@ func (b *deployBed) restartsWith(old uint64, files ...string) func() {
 func TestFilesAddAndRemove(t *testing.T) {
 	onDeployBed(t, func(b *deployBed) {
 		b.commit(&fsm.ReportFileLimits{
-			Bot: DefaultBot, Node: b.lab.Node("joe").Self(), FileLimits: fsm.FileLimits{Private: []string{"var/node"}},
+			Bot: input.DefaultBot, Node: b.lab.Node("joe").Self(), FileLimits: fsm.FileLimits{Private: []string{"var/node"}},
 		})
 		b.run("files put var/node/x --from "+b.dir+"/a.db", 1, "on joe: var/node/x overlaps var/node")
 		b.run("files put a.db --from "+b.dir+"/a.db", 0, "a.db is replicated from now on")
@@ -51,10 +52,10 @@ func TestFilesAddAndRemove(t *testing.T) {
 		b.run("files add ../x", 2, "not a path inside")
 		b.run("files add var", 1, "var overlaps var/node")
 		joe := b.lab.Node("joe").Self()
-		b.commit(&fsm.ReportDisk{Bot: DefaultBot, Node: joe, IsFull: true},
-			&fsm.ReportFolder{Bot: DefaultBot, Node: joe, Folder: fsm.Folder{StateFiles: []string{"saves"}}})
+		b.commit(&fsm.ReportDisk{Bot: input.DefaultBot, Node: joe, IsFull: true},
+			&fsm.ReportFolder{Bot: input.DefaultBot, Node: joe, Folder: fsm.Folder{StateFiles: []string{"saves"}}})
 		b.run("files add saves", 1, "its disk is full", "make room")
-		b.commit(&fsm.ReportDisk{Bot: DefaultBot, Node: joe})
+		b.commit(&fsm.ReportDisk{Bot: input.DefaultBot, Node: joe})
 		b.run("files add saves/*.json", 2, "is a pattern", "`botnode files add saves`")
 		b.during(b.restartsWith(1, "saves/a"), "files add ./saves/ typo.json", 0, "active again on joe",
 			`saves is replicated \(1 file, 7 B\)`, "typo.json is replicated, but node joe has no file there")
@@ -82,7 +83,7 @@ func TestFilesAddKeepsWhatRunsTheBot(t *testing.T) {
 		onWorkerBed(t, 0, func(b *workerBed) {
 			cp.ID = 1
 			cp.Node = b.lab.Node("joe").Self()
-			b.commit(&fsm.SetUpWorker{Bot: DefaultBot, WorkerSetup: fsm.WorkerSetup{Node: cp.Node, Supervisor: 1}})
+			b.commit(&fsm.SetUpWorker{Bot: input.DefaultBot, WorkerSetup: fsm.WorkerSetup{Node: cp.Node, Supervisor: 1}})
 			b.commit(&fsm.Offer{ConsumerRef: theWorker, Copy: cp})
 			b.run("files add data", 1, want)
 		})

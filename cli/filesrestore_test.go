@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/cli/input"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
@@ -18,9 +19,9 @@ func (b *deployBed) writes(pairs ...string) {
 	for pair := range slices.Chunk(pairs, 2) {
 		changes[pair[0]] = &fileset.File{Path: pair[0], Contents: fileset.Of([]byte(pair[1]))}
 	}
-	b.commit(&fsm.ClaimFiles{Bot: DefaultBot, Node: b.lab.Node("joe").Self(), Rev: b.files().Rev, Claim: 1})
+	b.commit(&fsm.ClaimFiles{Bot: input.DefaultBot, Node: b.lab.Node("joe").Self(), Rev: b.files().Rev, Claim: 1})
 	f := b.files()
-	head := fsm.WriteFiles{Bot: DefaultBot, To: fsm.ToFiles, Rev: f.Rev, ID: f.Rev, Claim: 1, Paths: f.InForce}
+	head := fsm.WriteFiles{Bot: input.DefaultBot, To: fsm.ToFiles, Rev: f.Rev, ID: f.Rev, Claim: 1, Paths: f.InForce}
 	for write := range head.Commands(f.Set, fileset.Set{}.With(changes)) {
 		b.commit(write)
 	}
@@ -101,7 +102,7 @@ func TestFilesRestoreAndItsUndo(t *testing.T) {
 		b.run("files restore --dry-run 2d", 1, "the oldest is saved-3") // the others have only one file
 		b.run("files restore --dry-run 2d data/bot.db", 1, "the oldest is saved-1")
 
-		b.commit(&fsm.AgeSavedFiles{Bot: DefaultBot, Now: time.Now().UnixMilli() + fsm.SavedFilesMS, MayDrop: true})
+		b.commit(&fsm.AgeSavedFiles{Bot: input.DefaultBot, Now: time.Now().UnixMilli() + fsm.SavedFilesMS, MayDrop: true})
 		b.run("files restore --dry-run saved-3", 1, "kept for 7 days")
 	})
 }
@@ -154,8 +155,8 @@ func TestFilesRestoreNeedsTheNodesConsent(t *testing.T) {
 		b := withDeployToken(w)
 		b.as("ops")
 		setup := fsm.WorkerSetup{Node: b.lab.Node("joe").Self(), Supervisor: 1, Paths: []string{"data"}}
-		b.commit(&fsm.SetUpWorker{Bot: DefaultBot, WorkerSetup: setup},
-			&fsm.ChangePaths{Bot: DefaultBot, Old: setup.Paths, New: []string{"bot.js", "data"}})
+		b.commit(&fsm.SetUpWorker{Bot: input.DefaultBot, WorkerSetup: setup},
+			&fsm.ChangePaths{Bot: input.DefaultBot, Old: setup.Paths, New: []string{"bot.js", "data"}})
 		b.offer(1)
 		b.ready(1)
 		b.writes("bot.js", "old", "data/a", "old")
@@ -166,22 +167,8 @@ func TestFilesRestoreNeedsTheNodesConsent(t *testing.T) {
 		b.during(b.restartsForPut(1), "files restore --yes "+backup+" data", 0)
 		b.hasFiles("bot.js", "new", "data/a", "old")
 
-		b.commit(&fsm.ChangePaths{Bot: DefaultBot, Old: []string{"bot.js", "data"}, New: []string{"bot.js"}})
+		b.commit(&fsm.ChangePaths{Bot: input.DefaultBot, Old: []string{"bot.js", "data"}, New: []string{"bot.js"}})
 		b.end(2, fsm.CopyGone, "")
 		b.run("files restore --yes "+backup+" data", 1, "data/a isn't replicated now", "botnode files add data/a")
 	})
-}
-
-func TestPastTimes(t *testing.T) {
-	local := time.Date(2026, 3, 1, 14, 30, 0, 0, time.Local)
-	for text, want := range map[string]time.Time{
-		"2026-03-01 14:30": local, "2026-03-01 14:30:00": local, local.UTC().Format(time.RFC3339): local,
-		"2h": time.Now().Add(-2 * time.Hour), "3d ago": time.Now().Add(-72 * time.Hour),
-		"": {}, "7": {}, "-2h": {}, "0": {}, "saved-1": {}, "yesterday": {},
-	} {
-		got, ok := parsePastTime(text)
-		if ok == want.IsZero() || got.Sub(want).Abs() > time.Minute {
-			t.Errorf("%q: %v, %t", text, got, ok)
-		}
-	}
 }

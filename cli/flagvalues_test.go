@@ -12,6 +12,9 @@ import (
 	"github.com/spf13/pflag"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
+
+	"github.com/botnode/botnode/cli/input"
+	"github.com/botnode/botnode/cli/start"
 )
 
 func TestUnitsAndPathsInEverySource(t *testing.T) {
@@ -35,18 +38,18 @@ func TestUnitsAndPathsInEverySource(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", source, err)
 		}
-		if o := got.node; o.MaxBacklog != 1<<30 || o.Backup.Every != 24*time.Hour ||
+		if o := got.Node; o.MaxBacklog != 1<<30 || o.Backup.Every != 24*time.Hour ||
 			o.Backup.Dir != filepath.Join(home, "bk") {
 			t.Errorf("%s: %d bytes, %+v", source, o.MaxBacklog, o.Backup)
 		}
-		if b := got.node.Bots[0]; b.Token != "at-home" || b.Seed.RetainBytes != 2<<20 ||
+		if b := got.Node.Bots[0]; b.Token != "at-home" || b.Seed.RetainBytes != 2<<20 ||
 			b.Seed.FailbackAfterMS != 12*3600_000 {
 			t.Errorf("%s: %+v", source, b)
 		}
 	}
-	if token, err := environ(env(map[string]string{
+	if token, err := input.Environ(env(map[string]string{
 		"BOTNODE_ADMIN_TOKEN_FILE": "~/token",
-	})).adminToken(); token != "at-home" {
+	})).AdminToken(); token != "at-home" {
 		t.Errorf("the admin token: %q, %v", token, err)
 	}
 }
@@ -77,9 +80,9 @@ func TestEveryFlagTakesDaysOrAHome(t *testing.T) {
 }
 
 // logOf returns what a configuration has the node log at its start.
-func logOf(c *startConfig) (lines []string) {
+func logOf(c *start.Config) (lines []string) {
 	core, logs := observer.New(zap.WarnLevel)
-	c.logNotes(zap.New(core))
+	c.LogNotes(zap.New(core))
 	for _, e := range logs.All() {
 		lines = append(lines, e.Message)
 	}
@@ -92,8 +95,8 @@ func TestFolderCalledTildeStays(t *testing.T) {
 	must(t, os.MkdirAll("~/data", 0o700))
 	c, err := configOf(t, Options{}, map[string]string{"BOTNODE_TOKEN": "t", "BOTNODE_DATA_DIR": "~/data"})
 	must(t, err)
-	if want, _ := filepath.Abs("~/data"); c.node.DataDir != want || len(c.notes) != 1 {
-		t.Errorf("%s, notes %q", c.node.DataDir, c.notes)
+	if want, _ := filepath.Abs("~/data"); c.Node.DataDir != want || len(c.Notes) != 1 {
+		t.Errorf("%s, notes %q", c.Node.DataDir, c.Notes)
 	}
 }
 
@@ -122,7 +125,7 @@ func TestUnknownVariables(t *testing.T) {
 	var errs output
 	o.Stderr, o.LookupEnv = &errs, env(nil)
 	a := newApp(o)
-	if _, err := a.findTarget(a.root, nil); err != nil || errs.String() != "note: "+want[2]+"\n" {
+	if _, err := a.FindTarget(a.root, nil); err != nil || errs.String() != "note: "+want[2]+"\n" {
 		t.Errorf("a command says %q, %v", errs.String(), err)
 	}
 }

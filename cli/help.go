@@ -10,6 +10,8 @@ import (
 	"github.com/clipperhouse/displaywidth"
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"github.com/botnode/botnode/cli/input"
 )
 
 // helpWidth is the width of all help, in columns.
@@ -188,22 +190,22 @@ func cobraGroups(c *cobra.Command) (groups []commandGroup) {
 	return groups
 }
 
-// addFlags lists the flags that come from flagGroups under their headings, and then the others.
+// AddFlags lists the flags that come from FlagGroups under their headings, and then the others.
 func (s *helpSections) addFlags(fs *pflag.FlagSet) {
 	title := "Flags"
-	for _, g := range flagGroups {
+	for _, g := range input.FlagGroups {
 		set := new(pflag.FlagSet) // keeps the order of the table
-		for _, d := range g.flags {
-			if f := fs.Lookup(d.name); f != nil && fromTable(f) {
+		for _, d := range g.Flags {
+			if f := fs.Lookup(d.Name); f != nil && input.FromTable(f) {
 				set.AddFlag(f)
 				title = "Other flags"
 			}
 		}
-		s.add(g.title, flagList(set))
+		s.add(g.Title, flagList(set))
 	}
 	others := new(pflag.FlagSet)
 	fs.VisitAll(func(f *pflag.Flag) {
-		if !fromTable(f) {
+		if !input.FromTable(f) {
 			others.AddFlag(f)
 		}
 	})

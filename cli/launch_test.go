@@ -66,7 +66,7 @@ func launch(t *testing.T, vars map[string]string, args ...string) *launched {
 	a := newApp(Options{
 		Version: "v1", Args: args, Stderr: p.log, LookupEnv: env(vars), Environ: func() []string { return environ },
 	})
-	a.start.signals = func() (<-chan os.Signal, func()) { return p.signals, func() {} }
+	a.start.Signals = func() (<-chan os.Signal, func()) { return p.signals, func() {} }
 	go func() {
 		defer close(p.ended)
 		p.code = a.exit(a.root.ExecuteContextC(t.Context()))

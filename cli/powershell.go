@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"github.com/botnode/botnode/cli/terminal"
 )
 
 // npm installs botnode as a script for PowerShell, and PowerShell keeps a bare -- from a script. What is left can't be
@@ -18,7 +20,7 @@ const hintQuoteDash = `PowerShell drops a bare --, so put it in quotes, as in: "
 // mayHaveLostDash reports whether a command that takes -- has got arguments without it, and
 // may have been typed in PowerShell.
 func (a *app) mayHaveLostDash(cmd *cobra.Command) bool {
-	_, hasPowerShell := a.env("PSModulePath")
+	_, hasPowerShell := a.Env("PSModulePath")
 	takesDash := cmd != nil && strings.Contains(cmd.Use, "-- COMMAND")
 	return hasPowerShell && takesDash && cmd.Flags().NArg() > 0 && !slices.Contains(a.o.Args, "--")
 }
@@ -32,7 +34,7 @@ func (a *app) checkNoCommandAmongHosts(cmd *cobra.Command, hosts []string) error
 		info, err := os.Stat(word)
 		isFile := err == nil && !info.IsDir()
 		if a.mayHaveLostDash(cmd) && (isFile || usualProgram.MatchString(word)) {
-			return usagef("%s looks like a part of the bot's command, but no -- has come before it; "+
+			return terminal.Usagef("%s looks like a part of the bot's command, but no -- has come before it; "+
 				"if it is a host, write USER@%[1]s", word)
 		}
 	}

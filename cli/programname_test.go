@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/botnode/botnode/cli/start"
 	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/node"
 )
@@ -18,7 +19,7 @@ func TestOwnName(t *testing.T) {
 	walk(a.root, func(c *cobra.Command) {
 		text := c.Short + c.Long + c.Example + c.Flags().FlagUsages() + c.PersistentFlags().FlagUsages()
 		for line := range strings.SplitSeq(text, "\n") {
-			if a.named.MatchString(line) {
+			if a.Named.MatchString(line) {
 				t.Errorf("%s: %s", c.CommandPath(), line)
 			}
 		}
@@ -27,11 +28,11 @@ func TestOwnName(t *testing.T) {
 		"`botnode join PEER` first": "`mybot join PEER` first", "botnode wait --for ready": "mybot wait --for ready",
 		"not a botnode cluster port": "not a botnode cluster port", "/var/lib/botnode join": "/var/lib/mybot join", "botnode-data": "botnode-data",
 	} {
-		if got := a.withProgramName(text); got != want {
+		if got := a.WithProgramName(text); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
-	if got := newApp(Options{}).withProgramName("`botnode join PEER`"); got != "`botnode join PEER`" {
+	if got := newApp(Options{}).WithProgramName("`botnode join PEER`"); got != "`botnode join PEER`" {
 		t.Errorf("the stock program says %q", got)
 	}
 
@@ -52,10 +53,10 @@ func TestOwnName(t *testing.T) {
 	if _, text := run("version"); text != "mybot v3 (botnode 0.1.0)\n" {
 		t.Errorf("version: %s", text)
 	}
-	a.errOut = &out
-	a.start.logger(&startConfig{logConfig: logConfig{logFormat: "json"},
-		node: node.Options{Hide: strings.Clone}}).Error("`botnode join PEER`")
-	a.start.flushLog()
+	a.ErrOut = &out
+	a.start.Logger(&start.Config{LogConfig: start.LogConfig{LogFormat: "json"},
+		Node: node.Options{Hide: strings.Clone}}).Error("`botnode join PEER`")
+	a.start.FlushLog()
 	if !strings.Contains(out.String(), "`mybot join PEER`") {
 		t.Errorf("log: %s", out.String())
 	}

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/botnode/botnode/cli/remote"
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
@@ -51,7 +52,7 @@ func atPrompt(t *testing.T, line string) *promptBed {
 			LookupEnv: env(map[string]string{"TERM": "xterm"}),
 		})
 	}()
-	b.shows(markPastes)
+	b.shows(remote.MarkPastes)
 	b.shows("(hidden): ")
 	return b
 }
@@ -101,7 +102,7 @@ func (b *promptBed) ends(code int, stored ...string) {
 	case <-time.After(wait.Patience):
 		b.Fatal("the command doesn't end")
 	}
-	b.shows(unmarkPastes)
+	b.shows(remote.UnmarkPastes)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if fmt.Sprintf("%q", b.stored) != fmt.Sprintf("%q", stored) || strings.Contains(b.screen.String(), "s3cret") {
@@ -120,7 +121,7 @@ func TestThePromptTakesAllOfAValueOrNothing(t *testing.T) {
 	}{
 		{set, "oops\x15s3cret\x1b[Dé\x7f!\r", 0, []string{"s3cret!"}},
 		{set, "s3cret\r\n\r", 0, []string{"s3cret"}},
-		{set, pasteBegins + sent + "\r" + pasteEnds + "\r", 0, []string{key}},
+		{set, remote.PasteBegins + sent + "\r" + remote.PasteEnds + "\r", 0, []string{key}},
 		{set, sent + "\x04", 0, []string{key}},
 		{set, strings.ReplaceAll(key, "\n", "\r\n") + "\r\n\x04", 0, []string{key}},
 		{set, long + "\x04", 0, []string{strings.Repeat("s3cret\n", 4999) + "s3cret"}},
@@ -128,7 +129,7 @@ func TestThePromptTakesAllOfAValueOrNothing(t *testing.T) {
 		{set, sent + "\x03" + sent + "\r", 1, nil},
 		{set, sent + "\x04" + sent + "\r", 1, nil},
 		{set, "\r", 2, nil},
-		{"bot-token set", pasteBegins + "s3cret" + pasteEnds + "\r", 0, []string{"s3cret"}},
+		{"bot-token set", remote.PasteBegins + "s3cret" + remote.PasteEnds + "\r", 0, []string{"s3cret"}},
 		{"bot-token set", sent + "\x04", 2, nil},
 	}
 	var beds []*promptBed
@@ -143,7 +144,7 @@ func TestThePromptTakesAllOfAValueOrNothing(t *testing.T) {
 
 func TestThePromptOutlastsAPauseInAPaste(t *testing.T) {
 	marked, unmarked := atPrompt(t, "env set KEY"), atPrompt(t, "env set KEY")
-	marked.press(pasteBegins + "one\rs3cret\r" + pasteEnds[:3])
+	marked.press(remote.PasteBegins + "one\rs3cret\r" + remote.PasteEnds[:3])
 	unmarked.press("one\rs3cret\r")
 	unmarked.shows("press Ctrl-D")
 	select {
@@ -151,9 +152,9 @@ func TestThePromptOutlastsAPauseInAPaste(t *testing.T) {
 		t.Fatal("the rest of a marked paste would reach the shell")
 	case <-unmarked.exited:
 		t.Fatal("the rest of a paste without marks would reach the shell")
-	case <-time.After(promptQuiet * 3 / 2):
+	case <-time.After(remote.PromptQuiet * 3 / 2):
 	}
-	marked.press(pasteEnds[3:] + "end\r")
+	marked.press(remote.PasteEnds[3:] + "end\r")
 	unmarked.press("end\r\x04")
 	for _, b := range []*promptBed{marked, unmarked} {
 		b.ends(0, "one\ns3cret\nend")

@@ -3,6 +3,8 @@ package cli
 import (
 	"strings"
 	"testing"
+
+	"github.com/botnode/botnode/cli/input"
 )
 
 // TestTokenAsSaved reads a token as people and their editors write it down.
@@ -10,12 +12,12 @@ func TestTokenAsSaved(t *testing.T) {
 	for _, saved := range []string{
 		secret, " " + secret + "\r\n", `"` + secret + `"`, "'" + secret + "'\n", "“" + secret + "”", "Bot " + secret, `"Bot ` + secret + `"`, "Bot '" + secret + "'", "\ufeff" + secret + "\r\n",
 	} {
-		if got, err := newApp(Options{Stdin: strings.NewReader(saved)}).readToken(t.Context(), ""); err != nil || got != secret {
+		if got, err := newApp(Options{Stdin: strings.NewReader(saved)}).ReadToken(t.Context(), ""); err != nil || got != secret {
 			t.Errorf("standard input %q: %q, %v", saved, got, err)
 		}
 		vars := map[string]string{"BOTNODE_TOKEN_FILE": write(t, saved), "BOTNODE_ADMIN_TOKEN_FILE": write(t, strings.ReplaceAll(saved, "Bot ", ""))}
 		c, err := configOf(t, Options{}, vars)
-		if err != nil || c.node.Bots[0].Token != secret || c.adminToken != secret {
+		if err != nil || c.Node.Bots[0].Token != secret || c.AdminToken != secret {
 			t.Errorf("files %q: %v", saved, err)
 		}
 	}
@@ -27,7 +29,7 @@ func TestTokenAsSaved(t *testing.T) {
 			t.Errorf("%q: %v, want %q", saved, err, want)
 		}
 	}
-	if got, err := trimSecret("QUJDREVG=="); err != nil || got != "QUJDREVG==" {
+	if got, err := input.TrimSecret("QUJDREVG=="); err != nil || got != "QUJDREVG==" {
 		t.Errorf("a token of base64: %q, %v", got, err)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/cli/start"
 	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/testkit/leak"
 	"github.com/botnode/botnode/internal/testkit/testproc"
@@ -74,7 +75,7 @@ func exits(ts *testscript.TestScript, _ bool, args []string) {
 	code := Run(context.Background(), Options{
 		Version: "v1.2.3", Args: args[2:], Stdin: strings.NewReader("from stdin"), Stdout: ts.Stdout(), Stderr: ts.Stderr(),
 		LookupEnv: func(name string) (string, bool) { v := ts.Getenv(name); return v, v != "" },
-		Builtins:  map[string]func() Program{"ping": func() Program { return Program{} }},
+		Builtins:  map[string]func() start.Program{"ping": func() start.Program { return start.Program{} }},
 	})
 	if code != want {
 		ts.Fatalf("exit code %d, want %d", code, want)

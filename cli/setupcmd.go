@@ -19,7 +19,14 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/cli/backup"
+	"github.com/botnode/botnode/cli/config"
+	"github.com/botnode/botnode/cli/deploy"
+	"github.com/botnode/botnode/cli/input"
+	"github.com/botnode/botnode/cli/remote"
 	"github.com/botnode/botnode/cli/setup"
+	"github.com/botnode/botnode/cli/start"
+	"github.com/botnode/botnode/cli/terminal"
 	"github.com/botnode/botnode/internal/hosts/ssh"
 	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/workerfiles/pack"
@@ -89,8 +96,8 @@ func (a *app) setupCommand() *cobra.Command {
 		if err := prepareUninstall(&o, cmd); err != nil {
 			return err
 		}
-		a.warnOfOverridden(o.Settings)
-		return a.runSetup(cmd.Context(), o, boolFlag(fs, "yes"))
+		config.WarnOfOverridden(a.Caller.Printer, o.Settings)
+		return a.runSetup(cmd.Context(), o, input.BoolFlag(fs, "yes"))
 	}
 	return c
 }
@@ -99,20 +106,20 @@ func readSetupFlags(o *setup.Options, cmd *cobra.Command, args []string) (err er
 	fs := cmd.Flags()
 	if dash := cmd.ArgsLenAtDash(); dash >= 0 {
 		if o.Command, err = pack.CommandForNodes(runtime.GOOS, ".", args[dash:]); err != nil {
-			return &usageError{err}
+			return &terminal.UsageError{Err: err}
 		}
 		args = args[:dash]
 	}
 	if o.Hosts, err = ssh.ParseHosts(args); err != nil {
-		return &usageError{err}
+		return &terminal.UsageError{Err: err}
 	}
 	if o.Remove, err = ssh.ParseHosts(repeated(fs, "remove")); err != nil {
-		return usagef("--remove: %w", err)
+		return terminal.Usagef("--remove: %w", err)
 	}
-	o.FromHere = text(fs, "from") == "."
+	o.FromHere = input.Text(fs, "from") == "."
 	if fs.Changed("from") && !o.FromHere {
-		if o.From, err = setup.ParseFolder(text(fs, "from")); err != nil {
-			return usagef("--from: %w", err)
+		if o.From, err = setup.ParseFolder(input.Text(fs, "from")); err != nil {
+			return terminal.Usagef("--from: %w", err)
 		}
 	}
 	if fs.Changed("files") {
@@ -120,13 +127,13 @@ func readSetupFlags(o *setup.Options, cmd *cobra.Command, args []string) (err er
 		o.Files = append([]string{}, o.Files...) // nil would leave the choice to setup
 	}
 	if fs.Changed("install") {
-		o.Install = new(text(fs, "install"))
+		o.Install = new(input.Text(fs, "install"))
 	}
 	if fs.Changed("build") {
-		o.Build = new(text(fs, "build"))
+		o.Build = new(input.Text(fs, "build"))
 	}
 	if !o.Restore && o.Backup+o.KeyFile+o.RestoreFiles != "" {
-		return usagef("--backup, --key-file and --restore-files need --restore")
+		return terminal.Usagef("--backup, --key-file and --restore-files need --restore")
 	}
 	if o.Addrs, err = readAddrs(repeated(fs, "addr")); err != nil {
 		return err
@@ -142,11 +149,11 @@ func prepareUninstall(o *setup.Options, cmd *cobra.Command) (err error) {
 		return nil
 	}
 	if len(o.Command) > 0 {
-		err = usagef("--uninstall takes no command")
+		err = terminal.Usagef("--uninstall takes no command")
 	}
 	cmd.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
 		if f.Changed && !slices.Contains([]string{"uninstall", "yes", "dry-run", "remove"}, f.Name) {
-			err = usagef("--uninstall and --%s don't go together", f.Name)
+			err = terminal.Usagef("--uninstall and --%s don't go together", f.Name)
 		}
 	})
 	home, homeErr := os.UserHomeDir()
@@ -168,7 +175,8 @@ func readAddrs(pairs []string) (map[string]string, error) {
 		host, hostErr := ssh.ParseHost(name)
 		addr, err := netip.ParseAddr(ip)
 		if hostErr != nil || err != nil || !addr.IsGlobalUnicast() || addr.Zone() != "" {
-			return nil, usagef("--addr %s: expected HOST=IP, with an address that other machines can reach", pair)
+			return nil,
+				terminal.Usagef("--addr %s: expected HOST=IP, with an address that other machines can reach", pair)
 		}
 		addrs[host.Name] = addr.String()
 	}
@@ -181,23 +189,23 @@ func readNodeEnv(pairs []string) (map[string]string, error) {
 	for _, pair := range pairs {
 		name, value, ok := strings.Cut(pair, "=")
 		if !ok {
-			return nil, usagef("--node-env: expected NAME=VALUE")
+			return nil, terminal.Usagef("--node-env: expected NAME=VALUE")
 		}
 		settings[name] = value
 	}
-	if unknown := unknownVariables(pairs, nil); len(unknown) > 0 {
-		return nil, usagef("--node-env: %s", unknown[0])
+	if unknown := input.UnknownVariables(pairs, nil); len(unknown) > 0 {
+		return nil, terminal.Usagef("--node-env: %s", unknown[0])
 	}
 	start := pflag.NewFlagSet("start", pflag.ContinueOnError)
-	addFlags(start, scopeStart, scopeSeed)
-	if err := environOf(settings, nil).fill(start, scopeStart, scopeSeed); err != nil {
-		return nil, usagef("--node-env %w", err)
+	input.AddFlags(start, input.ScopeStart, input.ScopeSeed)
+	if err := environOf(settings, nil).Fill(start, input.ScopeStart, input.ScopeSeed); err != nil {
+		return nil, terminal.Usagef("--node-env %w", err)
 	}
 	return settings, nil
 }
 
 // environOf returns an environment that has some variables of its own, and the others of rest, which may be nil.
-func environOf(own map[string]string, rest environ) environ {
+func environOf(own map[string]string, rest input.Environ) input.Environ {
 	return func(name string) (string, bool) {
 		if value, ok := own[name]; ok || rest == nil {
 			return value, ok
@@ -210,24 +218,24 @@ func (a *app) runSetup(ctx context.Context, o setup.Options, yes bool) (err erro
 	if o.Dir, err = os.Getwd(); err != nil {
 		return err
 	}
-	o.Version = a.version
-	o.Env = a.env
-	o.Out = visibleWriter{a.out}
+	o.Version = a.Version
+	o.Env = a.Env
+	o.Out = remote.VisibleWriter{W: a.Out}
 	o.BotToken = a.localBotToken
-	o.Ago = func(t time.Time) string { return timeAgo(t.UnixMilli()) }
-	o.Decrypt = func(backup io.ReadSeeker, keyFile string) (io.ReadSeekCloser, error) {
-		plain, err := decryptToTemp(backup, keyFile)
+	o.Ago = func(t time.Time) string { return terminal.TimeAgo(t.UnixMilli()) }
+	o.Decrypt = func(sealed io.ReadSeeker, keyFile string) (io.ReadSeekCloser, error) {
+		plain, err := backup.DecryptToTemp(sealed, keyFile)
 		if err != nil {
 			return nil, err
 		}
 		return plain, nil
 	}
 	o.SizeAndAge = func(bytes int64, changed time.Time) string {
-		return bytesText(uint64(max(bytes, 0))) + ", changed " + timeAgo(changed.UnixMilli())
+		return terminal.BytesText(uint64(max(bytes, 0))) + ", changed " + terminal.TimeAgo(changed.UnixMilli())
 	}
 	o.Confirm = a.confirmPlan
 	o.Choose = a.askForNumber
-	input := a.stdin
+	input := a.Stdin
 	if yes {
 		o.Confirm = nil
 		o.Choose = nil
@@ -240,33 +248,25 @@ func (a *app) runSetup(ctx context.Context, o setup.Options, yes bool) (err erro
 	return setup.Run(ctx, o)
 }
 
-// visibleWriter escapes what a terminal would interpret, since the text has the words of hosts and the names of files.
-type visibleWriter struct{ w io.Writer }
-
-// Write implements io.Writer.
-func (v visibleWriter) Write(text []byte) (int, error) {
-	_, err := io.WriteString(v.w, visibleLines(string(text)))
-	return len(text), err
-}
-
 // localBotToken finds the bot's token as `botnode start` does. It returns "" if there is none.
 func (a *app) localBotToken() (string, error) {
-	token, err := a.env.botToken("", "BOTNODE_TOKEN", "DISCORD_TOKEN")
-	if errors.Is(err, errNoToken) {
-		token, _, err = a.env.workerToken()
+	token, err := a.Env.BotToken("", "BOTNODE_TOKEN", "DISCORD_TOKEN")
+	if errors.Is(err, input.ErrNoToken) {
+		token, _, err = start.WorkerToken(a.Env)
 	}
-	if errors.Is(err, errNoToken) {
+	if errors.Is(err, input.ErrNoToken) {
 		return "", nil
 	}
 	return token, err
 }
 
 func (a *app) confirmPlan(ctx context.Context) error {
-	asker := deployPlan{printer: a.printer, answers: a.answers()}
-	yes, answered := asker.ask(ctx, "Go on?")
+	asker := deploy.DeployPlan{Printer: a.Printer, Answers: deploy.Answers(a.Caller)}
+	yes, answered := asker.Ask(ctx, "Go on?")
 	switch {
 	case !answered:
-		return errs.WithHint(usagef("confirmation is required"), "pass --yes, or run the command in a terminal")
+		return errs.WithHint(terminal.Usagef("confirmation is required"),
+			"pass --yes, or run the command in a terminal")
 	case !yes:
 		return fmt.Errorf("%w: not confirmed; nothing was changed", errs.ErrRefused)
 	}
@@ -275,14 +275,14 @@ func (a *app) confirmPlan(ctx context.Context) error {
 
 // askForNumber asks until the user types a number from 1 to most. It returns 0 if nobody answers.
 func (a *app) askForNumber(ctx context.Context, question string, most int) int {
-	for answers := a.answers(); answers != nil; {
-		a.printf("%s [1-%d] ", question, most)
-		line, err := readLine(ctx, answers)
+	for answers := deploy.Answers(a.Caller); answers != nil; {
+		a.Printf("%s [1-%d] ", question, most)
+		line, err := deploy.ReadLine(ctx, answers)
 		if number, _ := strconv.Atoi(strings.TrimSpace(line)); number >= 1 && number <= most {
 			return number
 		}
 		if err != nil { // /dev/null looks like a terminal
-			a.printf("\n")
+			a.Printf("\n")
 			break
 		}
 	}
@@ -297,28 +297,9 @@ func (a *app) runThrough(ctx context.Context, c *api.Client, args []string, inpu
 	o.Extra = nil
 	o.LookupEnv = environOf(map[string]string{
 		"BOTNODE_HTTP": c.BaseURL, "BOTNODE_ADMIN_TOKEN": c.Token, "BOTNODE_HTTP_CA": "", "BOTNODE_BOT": "",
-	}, a.env)
+	}, a.Env)
 	inner := newApp(o)
-	inner.http = c.HTTP
-	inner.isForSetup = true
+	inner.HTTP = c.HTTP
+	inner.IsForSetup = true
 	return inner.root.ExecuteContext(ctx)
-}
-
-// backUpProject saves a backup on this computer after a deploy or a change of variables or settings, if that is the
-// only way in which the project's backups leave its hosts. A failure doesn't undo the change, so it is only a note.
-func (a *caller) backUpProject(ctx context.Context, c *api.Client, p *printer, occasion string) {
-	if a.target.botFolder == "" {
-		return
-	}
-	_, secrets, err := a.findProject(a.target.botFolder)
-	if err != nil || !setup.KeepsBackupsHere(secrets) {
-		return
-	}
-	saved, err := setup.SaveBackup(ctx, c, secrets, occasion)
-	if err != nil {
-		p.warnf("no backup was saved on this computer: %s; `botnode setup` tries again\n", visible(err.Error()))
-		return
-	}
-	p.warnOfStaleFiles(saved)
-	p.printf("saved a backup in %s\n", visible(secrets.BackupDir()))
 }

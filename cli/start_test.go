@@ -1,24 +1,19 @@
 package cli
 
 import (
-	"context"
-	"errors"
 	"net"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
-	"testing/synctest"
-	"time"
 
-	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 
+	"github.com/botnode/botnode/cli/input"
+	"github.com/botnode/botnode/cli/start"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/internal/operator/errs"
-	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/node"
 )
 
@@ -31,14 +26,14 @@ func env(vars map[string]string) func(string) (string, bool) {
 }
 
 // configOf resolves the arguments of start.
-func configOf(t *testing.T, o Options, vars map[string]string, args ...string) (*startConfig, error) {
+func configOf(t *testing.T, o Options, vars map[string]string, args ...string) (*start.Config, error) {
 	t.Helper()
 	o.LookupEnv = env(vars)
 	a := newApp(o)
 	cmd, _, err := a.root.Find([]string{"start"})
 	must(t, err)
 	must(t, cmd.ParseFlags(args))
-	return a.start.config(cmd.Flags())
+	return a.start.Config(cmd.Flags())
 }
 
 func write(t *testing.T, text string) string {
@@ -53,15 +48,15 @@ func TestPrecedence(t *testing.T) {
 	vars := map[string]string{"BOTNODE_TOKEN": "t", "BOTNODE_CONFIG": path, "BOTNODE_HTTP_ADDR": "127.0.0.1:2", "BOTNODE_ID": "env", "BOTNODE_SHARDS": "5", "BOTNODE_INTENTS": ""}
 	c, err := configOf(t, Options{}, vars, "--id", "flag")
 	must(t, err)
-	if c.node.ID != "flag" || c.httpAddr != "127.0.0.1:2" || c.logLevel != zapcore.WarnLevel || !slices.Equal(c.node.Join, []string{"a:1", "b:2"}) {
-		t.Errorf("flag, environment, file: %q %q %v %q", c.node.ID, c.httpAddr, c.logLevel, c.node.Join)
+	if c.Node.ID != "flag" || c.HTTPAddr != "127.0.0.1:2" || c.LogLevel != zapcore.WarnLevel || !slices.Equal(c.Node.Join, []string{"a:1", "b:2"}) {
+		t.Errorf("flag, environment, file: %q %q %v %q", c.Node.ID, c.HTTPAddr, c.LogLevel, c.Node.Join)
 	}
-	seed := c.node.Bots[0].Seed
+	seed := c.Node.Bots[0].Seed
 	if seed.Shards != "5" || seed.Intents != uint64(discord.IntentGuilds) || seed.MaxAttempts != 9 || seed.API != "https://discord.com/api/v10" {
 		t.Errorf("seeds: %+v", seed)
 	}
-	if c.node.ClusterAddr != "127.0.0.1:7101" {
-		t.Errorf("a default: %q", c.node.ClusterAddr)
+	if c.Node.ClusterAddr != "127.0.0.1:7101" {
+		t.Errorf("a default: %q", c.Node.ClusterAddr)
 	}
 }
 
@@ -70,11 +65,11 @@ func TestDefaults(t *testing.T) {
 	must(t, err)
 	host, _ := os.Hostname()
 	short, _, _ := strings.Cut(host, ".")
-	if c.node.ID != short || c.node.DataDir != "/var/lib/botnode" || c.node.Bots[0].Token != "abc" || c.node.Bots[0].Name != DefaultBot {
-		t.Errorf("%q %q %q", c.node.ID, c.node.DataDir, c.node.Bots[0].Name)
+	if c.Node.ID != short || c.Node.DataDir != "/var/lib/botnode" || c.Node.Bots[0].Token != "abc" || c.Node.Bots[0].Name != input.DefaultBot {
+		t.Errorf("%q %q %q", c.Node.ID, c.Node.DataDir, c.Node.Bots[0].Name)
 	}
-	if c.node.Bots[0].Seed.Intents != uint64(discord.IntentsDefault) {
-		t.Errorf("intents %d", c.node.Bots[0].Seed.Intents)
+	if c.Node.Bots[0].Seed.Intents != uint64(discord.IntentsDefault) {
+		t.Errorf("intents %d", c.Node.Bots[0].Seed.Intents)
 	}
 }
 
@@ -92,7 +87,7 @@ func TestTokenSources(t *testing.T) {
 		{map[string]string{"BOTNODE_TOKEN_FILE": file, "BOTNODE_TOKEN": "own"}, nil, "from-file"},
 	} {
 		c, err := configOf(t, Options{}, tt.vars, tt.args...)
-		if err != nil || c.node.Bots[0].Token != tt.want {
+		if err != nil || c.Node.Bots[0].Token != tt.want {
 			t.Errorf("%v %v: %v", tt.vars, tt.args, err)
 		}
 	}
@@ -101,21 +96,21 @@ func TestTokenSources(t *testing.T) {
 func TestRegisterHandlers(t *testing.T) {
 	token := map[string]string{"DISCORD_TOKEN": "t"}
 	attached := 0
-	o := Options{Programs: []Program{{Program: node.Program{Intents: discord.IntentGuildMessages, Attach: func(*node.Node) { attached++ }}}}}
+	o := Options{Programs: []start.Program{{Program: node.Program{Intents: discord.IntentGuildMessages, Attach: func(*node.Node) { attached++ }}}}}
 	c, err := configOf(t, o, token)
-	if err != nil || c.node.Bots[0].Attach == nil || c.node.Bots[0].Seed.Intents != uint64(discord.IntentGuildMessages) {
+	if err != nil || c.Node.Bots[0].Attach == nil || c.Node.Bots[0].Seed.Intents != uint64(discord.IntentGuildMessages) {
 		t.Fatalf("a program's own intents: %+v, %v", c, err)
 	}
 	c, err = configOf(t, o, token, "--intents", "guilds")
-	if err != nil || c.node.Bots[0].Seed.Intents != uint64(discord.IntentGuilds) {
+	if err != nil || c.Node.Bots[0].Seed.Intents != uint64(discord.IntentGuilds) {
 		t.Errorf("a flag goes before them: %v", err)
 	}
-	o.Programs = append(o.Programs, Program{Name: "second"})
+	o.Programs = append(o.Programs, start.Program{Name: "second"})
 	if _, err = configOf(t, o, token); err == nil {
 		t.Error("two bots share one token")
 	}
 	two := map[string]string{"BOTNODE_TOKEN_DEFAULT": "a", "BOTNODE_TOKEN_SECOND": "b"}
-	if c, err = configOf(t, o, two); err != nil || c.node.Bots[1].Token != "b" {
+	if c, err = configOf(t, o, two); err != nil || c.Node.Bots[1].Token != "b" {
 		t.Errorf("a token each: %v", err)
 	}
 	if _, err = configOf(t, o, two, "--shards", "3"); err == nil || !strings.Contains(err.Error(), "bots:") {
@@ -126,107 +121,15 @@ func TestRegisterHandlers(t *testing.T) {
 		t.Errorf("a section of no bot: %v", err)
 	}
 	named := ""
-	o.Programs = []Program{{Named: func(name string) { named = name }}}
+	o.Programs = []start.Program{{Named: func(name string) { named = name }}}
 	two["BOTNODE_CONFIG"] = write(t, "bots: {second: {shards: 1}, default: {}}")
 	if _, err = configOf(t, o, two); err == nil || !strings.Contains(err.Error(), `unknown key "second"`) {
 		t.Errorf("one program for two bots: %v", err)
 	}
 	two["BOTNODE_CONFIG"] = write(t, "bots: {second: {shards: 1}}")
 	if c, err = configOf(t, o, map[string]string{"BOTNODE_TOKEN": "t", "BOTNODE_CONFIG": two["BOTNODE_CONFIG"]}); err != nil ||
-		c.node.Bots[0].Name != "second" || named != "second" || c.node.Bots[0].Seed.Shards != "1" {
+		c.Node.Bots[0].Name != "second" || named != "second" || c.Node.Bots[0].Seed.Shards != "1" {
 		t.Errorf("a program that the file names: %q, %v", named, err)
-	}
-}
-
-// TestSecondSignal ends the node at once if somebody has had the time to mean it. Two
-// within a moment are one wish.
-func TestSecondSignal(t *testing.T) {
-	for after, hard := range map[time.Duration]bool{0: false, 5 * time.Millisecond: false, time.Second: true, 3 * time.Second: true} {
-		simtest.Run(t, func(t *testing.T) {
-			signals := make(chan os.Signal, 2)
-			go func() {
-				time.Sleep(after)
-				signals <- syscall.SIGTERM
-			}()
-			r := &running{log: zap.NewNop(), fatal: make(chan error, 1)}
-			err := r.shutdown(signals, func(context.Context) error { time.Sleep(4 * time.Second); return nil })
-			var own exitError
-			if got := errors.As(err, &own) && own.code == errs.ExitFailed; got != hard || !hard && err != nil {
-				t.Errorf("after %v: %v", after, err)
-			}
-		})
-	}
-}
-
-// TestStopThatHangs: the process ends by itself before its supervisor kills it.
-func TestStopThatHangs(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		r := &running{log: zap.NewNop(), fatal: make(chan error, 1)}
-		begun := time.Now()
-		err := r.shutdown(nil, func(context.Context) error {
-			<-t.Context().Done()
-			return nil
-		})
-		if took := time.Since(begun); !errors.Is(err, errStopHangs) || took >= 30*time.Second {
-			t.Errorf("after %v: %v", took, err)
-		}
-	})
-}
-
-func TestFatalWhileStopping(t *testing.T) {
-	block := make(chan struct{})
-	defer close(block)
-	r := &running{log: zap.NewNop(), fatal: make(chan error, 1)}
-	r.fatal <- errors.New("disk")
-	if err := r.shutdown(nil, func(context.Context) error { <-block; return nil }); err == nil || err.Error() != "disk" {
-		t.Errorf("fatal while stopping: %v", err)
-	}
-}
-
-// TestFatalWhileLeaving: a node that has left its cluster and can't stop, such as on a
-// disk that hangs, ends all the same, and doesn't empty a directory that is in use.
-func TestFatalWhileLeaving(t *testing.T) {
-	simtest.Run(t, func(t *testing.T) {
-		dir := t.TempDir()
-		file := filepath.Join(dir, "vote.json")
-		must(t, os.WriteFile(file, nil, 0o600))
-		r := &running{log: zap.NewNop(), fatal: make(chan error, 1)}
-		broken := errors.New("the disk hangs")
-		err := r.stopAndWipe(func(context.Context) error {
-			r.fatal <- broken
-			<-t.Context().Done()
-			return nil
-		}, dir)
-		if !errors.Is(err, broken) {
-			t.Errorf("%v, want %v", err, broken)
-		}
-		if _, err := os.Stat(file); err != nil {
-			t.Error(err)
-		}
-		if err := r.stopAndWipe(func(context.Context) error { return nil }, dir); err != nil {
-			t.Error(err)
-		}
-		if _, err := os.Stat(file); !errors.Is(err, os.ErrNotExist) {
-			t.Errorf("the directory isn't fresh: %v", err)
-		}
-	})
-}
-
-// A log that can't be read is reported while the node is being opened, by
-// whoever opens it, and that one doesn't come back.
-func TestFatalWhileOpening(t *testing.T) {
-	r := &running{log: zap.NewNop(), fatal: make(chan error, 1)}
-	broken := errors.New("the log can't be read")
-	err := r.unlessFatal(func() error {
-		r.fatal <- broken
-		<-t.Context().Done()
-		return nil
-	})
-	if !errors.Is(err, broken) {
-		t.Errorf("%v, want %v", err, broken)
-	}
-	if err := r.unlessFatal(func() error { return broken }); !errors.Is(err, broken) {
-		t.Errorf("%v, want %v", err, broken)
 	}
 }
 

@@ -63,10 +63,10 @@ func TestANodeStillStartsInAProject(t *testing.T) {
 	c, err := configOf(t, Options{}, map[string]string{"DISCORD_TOKEN": "t"})
 	must(t, err)
 	core, logged := observer.New(zap.WarnLevel)
-	c.logNotes(zap.New(core))
-	must(t, os.Mkdir(c.node.DataDir, 0o700))
+	c.LogNotes(zap.New(core))
+	must(t, os.Mkdir(c.Node.DataDir, 0o700))
 	accepts(nil)
-	c.logNotes(zap.New(core))
+	c.LogNotes(zap.New(core))
 	if warnings := logged.FilterMessageSnippet("botnode resume"); warnings.Len() != 1 {
 		t.Errorf("want a warning at the first start alone: %v", logged.All())
 	}

@@ -3,19 +3,12 @@
 package cli
 
 import (
-	"fmt"
 	"os"
 	"path/filepath"
 	"reflect"
 	"runtime"
-	"slices"
 	"strings"
-	"syscall"
 	"testing"
-	"testing/synctest"
-	"time"
-
-	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/operator/errs"
@@ -191,28 +184,7 @@ func TestWorkerSettings(t *testing.T) {
 	want.Reruns = link.RerunsAuto
 	want.Replay = link.ReplayCurrent
 	want.StartsAtOnce = max(1, runtime.GOMAXPROCS(0)-1)
-	if err != nil || !reflect.DeepEqual(c.settings, want) {
+	if err != nil || !reflect.DeepEqual(c.Settings, want) {
 		t.Errorf("%+v, %v", c, err)
 	}
-}
-
-// A signal within a second of the one before is the same wish.
-func TestSignalsWhileAWorkerLeaves(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		signals := make(chan os.Signal)
-		begun := time.Now()
-		var got []string
-		note := func(what string) { got = append(got, fmt.Sprint(what, " ", time.Since(begun))) }
-		go func() {
-			for range 4 {
-				time.Sleep(600 * time.Millisecond)
-				signals <- syscall.SIGTERM
-			}
-		}()
-		err := awaitLeave(func() { <-t.Context().Done() }, func() { note("hurry") }, signals, nil, zap.NewNop())
-		note(fmt.Sprint(err))
-		if want := []string{"hurry 1.2s", "exit code 1 2.4s"}; !slices.Equal(got, want) {
-			t.Errorf("%q, want %q", got, want)
-		}
-	})
 }

@@ -5,14 +5,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/cli/input"
 	"github.com/botnode/botnode/fsm"
 )
 
 func (b *workerBed) awaitStop() {
 	b.Helper()
 	b.must(b.lab.Node("joe").Await(b.ctx, func(s *fsm.State) bool {
-		c, _ := s.Bot(DefaultBot).Consumer(fsm.WorkerConsumer)
+		c, _ := s.Bot(input.DefaultBot).Consumer(fsm.WorkerConsumer)
 		return c.Stop.InForce
 	}))
 }
@@ -68,13 +68,13 @@ func TestCommandsThatWaitNoticeAStopOrAResume(t *testing.T) {
 		b.offer(2)
 		b.during(func() {
 			b.awaitStop()
-			b.commit(&fsm.ResumeWorker{Bot: DefaultBot, Rev: 1})
+			b.commit(&fsm.ResumeWorker{Bot: input.DefaultBot, Rev: 1})
 		}, "stop", 1, "somebody has resumed the bot")
 		b.ready(2)
 		b.offer(3)
 		b.during(func() {
 			b.awaitStart(3)
-			b.commit(&fsm.StopWorker{Bot: DefaultBot, Rev: 2, StopOptions: fsm.StopOptions{Notice: "Later"}})
+			b.commit(&fsm.StopWorker{Bot: input.DefaultBot, Rev: 2, StopOptions: fsm.StopOptions{Notice: "Later"}})
 		}, "restart", 1, "somebody has stopped the bot")
 	})
 }
@@ -132,13 +132,4 @@ func TestWithoutAReplayNoCommandSaysThatEventsAreKept(t *testing.T) {
 		b.run("status", 0, "other events are "+skipped)
 		b.during(func() { b.ready(4) }, "resume", 0, "the events of that time are "+skipped)
 	})
-}
-
-func TestFirstStartPromisesNoEvents(t *testing.T) {
-	var out strings.Builder
-	progress := restartProgress{printer: &printer{out: &out}}
-	progress.showWorker(&api.Worker{BeforeFirstLogin: true, Restart: &api.RestartStep{Step: api.StepStarting}})
-	if got := out.String(); !strings.Contains(got, "no events from before its first login") {
-		t.Error(got)
-	}
 }

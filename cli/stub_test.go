@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/cli/start"
 	"github.com/botnode/botnode/internal/network/memnet"
 	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/testkit/simtest"
@@ -19,7 +20,7 @@ func run(t *testing.T, stdin string, args ...string) (code int, out, errOut stri
 	return runOn(t, nil, stdin, args...)
 }
 
-func runOn(t *testing.T, host Host, stdin string, args ...string) (code int, out, errOut string) {
+func runOn(t *testing.T, host start.Host, stdin string, args ...string) (code int, out, errOut string) {
 	var stdout, stderr strings.Builder
 	code = Run(t.Context(), Options{
 		Args: args, Stdin: strings.NewReader(stdin), Stdout: &stdout, Stderr: &stderr, LookupEnv: env(nil), Host: host,
@@ -29,7 +30,7 @@ func runOn(t *testing.T, host Host, stdin string, args ...string) (code int, out
 
 // clientHost is the Host of a command that only sends requests.
 type clientHost struct {
-	Host
+	start.Host
 	client *http.Client
 }
 

@@ -2,8 +2,6 @@ package cli
 
 import (
 	"cmp"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -99,8 +97,8 @@ func TestWhereACommandSendsWhichToken(t *testing.T) {
 			got := ""
 			cmd, _, _ := a.root.Find(a.o.Args)
 			cmd.RunE = func(cmd *cobra.Command, args []string) error {
-				to, err := a.findTarget(cmd, args)
-				got = strings.TrimSpace(to.String() + " " + to.token + " " + to.deployToken)
+				to, err := a.FindTarget(cmd, args)
+				got = strings.TrimSpace(to.String() + " " + to.Token + " " + to.DeployToken)
 				return err
 			}
 			a.exit(a.root.ExecuteC())
@@ -111,34 +109,6 @@ func TestWhereACommandSendsWhichToken(t *testing.T) {
 				t.Errorf("it says %q, want %q", said.String(), c.says)
 			}
 		})
-	}
-}
-
-// echoToken answers each request with the request's own Authorization header.
-type echoToken struct{}
-
-func (echoToken) RoundTrip(req *http.Request) (*http.Response, error) {
-	return &http.Response{Header: req.Header, Body: http.NoBody}, nil
-}
-
-func TestOnlyTheRoutesOfADeployGetTheDeployToken(t *testing.T) {
-	transport := newDeployTransport(echoToken{}, "deploy")
-	for route, want := range map[string]string{
-		"POST /v1/releases":          "deploy",
-		"POST /v1/releases/rollback": "deploy",
-		"POST /v1/files":             "deploy",
-		"GET /v1/releases":           "admin",
-		"POST /v1/files/add":         "admin",
-		"PUT /v1/kv/releases":        "admin",
-	} {
-		method, path, _ := strings.Cut(route, " ")
-		req := httptest.NewRequestWithContext(t.Context(), method, path, nil)
-		req.Header.Set("Authorization", "Bearer admin")
-		res, _ := transport.RoundTrip(req)
-		_ = res.Body.Close()
-		if got := res.Header.Get("Authorization"); got != "Bearer "+want {
-			t.Errorf("%s has %q", route, got)
-		}
 	}
 }
 
@@ -166,10 +136,10 @@ func TestASecondBotIsNamedAndReachedAtItsOwnInstance(t *testing.T) {
 		got := ""
 		cmd, _, _ := a.root.Find(a.o.Args)
 		cmd.RunE = func(cmd *cobra.Command, args []string) error {
-			to, err := a.findTarget(cmd, args)
-			got = to.String() + " " + to.token
-			a.target = to
-			return cmp.Or(err, a.withOwnBots(errs.ErrUnreachable))
+			to, err := a.FindTarget(cmd, args)
+			got = to.String() + " " + to.Token
+			a.Target = to
+			return cmp.Or(err, a.WithOwnBots(errs.ErrUnreachable))
 		}
 		a.exit(a.root.ExecuteC())
 		if got != c.want || !strings.Contains(said.String(), c.says) {

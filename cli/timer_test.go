@@ -5,8 +5,6 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
-	"strings"
-	"testing"
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
@@ -46,19 +44,4 @@ func stubTimers(mux *http.ServeMux) {
 	})
 	mux.HandleFunc("POST /v1/timers/unban/a b/run", acknowledging)
 	mux.HandleFunc("DELETE /v1/timers/unban/a b", acknowledging)
-}
-
-// TestStatusShowsTimers where there are some.
-func TestStatusShowsTimers(t *testing.T) {
-	st := testStatus()
-	if text := botTable(style{}, &st).String(); strings.Contains(text, "timer") {
-		t.Errorf("without timers:\n%s", text)
-	}
-	st.Bots = append(st.Bots, api.Bot{Name: "other", Timers: api.BotTimers{Waiting: 12, NextMS: time.Now().Add(-time.Hour).UnixMilli()}})
-	lines := strings.Split(botTable(style{}, &st).String(), "\n")
-	for i, end := range []string{"  timers  next timer", "       0  -", "      12  1h00m ago"} {
-		if !strings.HasSuffix(lines[i], end) {
-			t.Errorf("%q doesn't end with %q", lines[i], end)
-		}
-	}
 }

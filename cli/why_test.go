@@ -2,10 +2,8 @@ package cli
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 
-	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord/sim"
 )
 
@@ -42,25 +40,4 @@ func TestWhyFindsACommandByAPartOfItsPath(t *testing.T) {
 		}
 		b.run("why --command remind", 0, "no such event is on record")
 	})
-}
-
-func TestWhyWritesUsersTextAsText(t *testing.T) {
-	t.Parallel()
-	const text = "a\x1b[2J\nb\u202e"
-	verdict := api.Verdict{Message: text, Hint: text}
-	one := api.Story{
-		User: "1", Name: text, Text: text, Verdict: verdict,
-		Steps: []api.Step{{Message: text}, {Message: text, Failed: true}},
-	}
-	one.Followed = []api.Story{one}
-	var out strings.Builder
-	err := writeWhy(&out, style{}, api.Why{
-		Stories: []api.Story{one}, Findings: []api.Verdict{verdict}, Missing: []string{text},
-		Names: map[string]string{"1": text},
-	})
-	got := out.String()
-	raw := strings.ContainsAny(got, "\x1b\u202e") || strings.Contains(got, "\nb")
-	if err != nil || raw || !strings.Contains(got, `a\x1b[2J\nb`) {
-		t.Errorf("%v:\n%s", err, got)
-	}
 }

@@ -7,11 +7,12 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/botnode/botnode/cli/start"
 	"github.com/botnode/botnode/worker"
 )
 
 func TestPathsOutliveTheRelease(t *testing.T) {
-	root := resolveLinks(t.TempDir())
+	root := start.ResolveLinks(t.TempDir())
 	must(t, os.MkdirAll(root+"/releases/1", 0o700))
 	must(t, os.Mkdir(root+"/shared", 0o700))
 	must(t, os.Symlink(root+"/shared", root+"/releases/1/linked"))
@@ -21,16 +22,16 @@ func TestPathsOutliveTheRelease(t *testing.T) {
 		c, err := configOf(t, Options{}, withToken, "--data-dir", dir, "--backup-dir", "linked/backups",
 			"--http-tls-cert", "cert", "--http-tls-key", "../key")
 		must(t, err)
-		c.anchorPaths(worker.WorkingDir())
-		if got := c.node.DataDir; got != filepath.Join(root, want) || c.inRelease(got) != (dir == "data") {
-			t.Errorf("%s is %s; in the release: %v", dir, got, c.inRelease(got))
+		c.AnchorPaths(worker.WorkingDir())
+		if got := c.Node.DataDir; got != filepath.Join(root, want) || c.InRelease(got) != (dir == "data") {
+			t.Errorf("%s is %s; in the release: %v", dir, got, c.InRelease(got))
 		}
 		cert := [2]string{root + "/current/cert", root + "/releases/key"}
-		if c.node.Backup.Dir != root+"/shared/backups" || c.httpCert != cert {
-			t.Error(c.node.Backup.Dir, c.httpCert)
+		if c.Node.Backup.Dir != root+"/shared/backups" || c.HTTPCert != cert {
+			t.Error(c.Node.Backup.Dir, c.HTTPCert)
 		}
 	}
-	if hasDeployLink(root+"/releases/1") || !hasDeployLink(root+"/current/bot") {
+	if start.HasDeployLink(root+"/releases/1") || !start.HasDeployLink(root+"/current/bot") {
 		t.Error("the link is misjudged")
 	}
 }

@@ -10,12 +10,14 @@ import (
 	"testing"
 	"time"
 
-	"github.com/spf13/pflag"
 	"go.uber.org/zap"
 	"go.uber.org/zap/zaptest/observer"
 
 	"github.com/botnode/botnode/admin"
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/cli/input"
+	"github.com/botnode/botnode/cli/inspect"
+	"github.com/botnode/botnode/cli/start"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
@@ -31,12 +33,12 @@ type workerBed struct {
 	*testing.T
 	ctx  context.Context
 	lab  *lab.Lab
-	host Host
+	host start.Host
 	addr string
 	log  *observer.ObservedLogs // the node's warnings
 }
 
-var theWorker = fsm.ConsumerRef{Bot: DefaultBot, Consumer: fsm.WorkerConsumer}
+var theWorker = fsm.ConsumerRef{Bot: input.DefaultBot, Consumer: fsm.WorkerConsumer}
 
 // onWorkerBed runs a test with a bed, on the virtual clock.
 func onWorkerBed(t *testing.T, holdRules uint64, test func(*workerBed)) {
@@ -112,7 +114,7 @@ func (b *workerBed) awaitStart(id uint64) {
 	b.Helper()
 	var c fsm.Consumer
 	b.must(b.lab.Node("joe").Await(b.ctx, func(s *fsm.State) bool {
-		c, _ = s.Bot(DefaultBot).Consumer(fsm.WorkerConsumer)
+		c, _ = s.Bot(input.DefaultBot).Consumer(fsm.WorkerConsumer)
 		cp, _ := c.Copy(id)
 		return cp.State == fsm.CopyStarting || c.WaitsForQuiet()
 	}))
@@ -194,18 +196,6 @@ func TestDrainNamesAWorkerThatIsStillThere(t *testing.T) {
 	}
 }
 
-func TestWorkerOfADeadNodeIsNotActive(t *testing.T) {
-	for isAlive, want := range map[bool]string{true: "", false: "the worker of bot b was on joe, which doesn't answer"} {
-		st := api.Status{
-			Nodes: []api.Node{{ID: "joe", Alive: isAlive}, {ID: "mike"}},
-			Bots:  []api.Bot{{Name: "b", Worker: &api.Worker{State: api.WorkerActive, Node: "joe"}}},
-		}
-		if got := noActiveWorker(&st); got != want {
-			t.Errorf("got %q, want %q", got, want)
-		}
-	}
-}
-
 func TestLingeringIsShownAndEnded(t *testing.T) {
 	onWorkerBed(t, 0, func(b *workerBed) {
 		b.offer(1)
@@ -219,7 +209,7 @@ func TestLingeringIsShownAndEnded(t *testing.T) {
 		b.run("worker status", 0, `\n1 +draining \(lingering\)`, "1 lingers for 1 timer")
 		b.run("worker end-lingering", 0, "^the old worker process 1 on joe is ending\n$")
 		b.must(b.lab.Node("joe").Await(b.ctx, func(s *fsm.State) bool {
-			c, _ := s.Bot(DefaultBot).Consumer(fsm.WorkerConsumer)
+			c, _ := s.Bot(input.DefaultBot).Consumer(fsm.WorkerConsumer)
 			return c.Copies[0].Dismissed && !c.Copies[1].Dismissed
 		}))
 	})
@@ -228,7 +218,7 @@ func TestLingeringIsShownAndEnded(t *testing.T) {
 func (b *workerBed) awaitQuietWait() (wait fsm.QuietWait) {
 	b.Helper()
 	b.must(b.lab.Node("joe").Await(b.ctx, func(s *fsm.State) bool {
-		c, _ := s.Bot(DefaultBot).Consumer(fsm.WorkerConsumer)
+		c, _ := s.Bot(input.DefaultBot).Consumer(fsm.WorkerConsumer)
 		wait = c.Quiet
 		return c.WaitsForQuiet()
 	}))
@@ -257,38 +247,12 @@ func TestRestartTellsWhatItWaitsFor(t *testing.T) {
 			ending := fsm.Ending{Interrupted: 2}
 			b.commit(&fsm.UpdateCopy{ConsumerRef: theWorker, ID: 1, State: fsm.CopyStopping, Ending: ending})
 			b.end(1, fsm.CopyGone, "")
-			time.Sleep(pauseReminderEvery + time.Second)
+			time.Sleep(inspect.PauseReminderEvery + time.Second)
 			b.ready(2)
 		}, "worker restart --wait 1h", 0, `^waiting for a quiet moment, at most 1h0m0s: a song .*--now`,
 			"\nno process serves: slash commands wait", "\nusers have been waiting for 10s: .* hasn't logged in yet",
 			"failed while no process ran: 3", "were cut off: 2")
 	})
-}
-
-func TestRestartSaysThatItsWaitHasRunOut(t *testing.T) {
-	for leftMS, want := range map[int64]bool{100: true, 60_000: false} {
-		var out strings.Builder
-		progress := restartProgress{printer: &printer{out: &out}}
-		progress.show(&api.RestartStep{Step: api.StepWaiting, For: "a game", LeftMS: leftMS})
-		progress.show(&api.RestartStep{Step: api.StepStarting})
-		if strings.Contains(out.String(), "so the restart goes ahead: a game") != want {
-			t.Errorf("with %d ms left:\n%s", leftMS, &out)
-		}
-	}
-}
-
-func TestTimeoutLeavesRoomForTheWait(t *testing.T) {
-	for line, want := range map[string]time.Duration{
-		"": time.Minute, "--wait 1h": 61 * time.Minute, "--wait 1h --timeout 5s": 5 * time.Second,
-	} {
-		fs := pflag.NewFlagSet("", pflag.ContinueOnError)
-		fs.Duration("timeout", time.Minute, "")
-		addWaitFlags(fs)
-		must(t, fs.Parse(strings.Fields(line)))
-		if got := timeoutAfterWait(fs); got != want {
-			t.Errorf("%q: %v, want %v", line, got, want)
-		}
-	}
 }
 
 func TestUnsafeSecondProcessIsAProblem(t *testing.T) {
@@ -345,15 +309,4 @@ func TestCatchUpSettings(t *testing.T) {
 		b.run("client-key create plain", 0, `\(events,rest\)`)
 		b.run("client-key create more --rights events,rest,catchup", 0, `\(events,rest,catchup\)`)
 	})
-}
-
-func TestFirstLineNamesACrashLoop(t *testing.T) {
-	st := &api.Status{Leader: &api.LeaderID{}}
-	for crashes, want := range map[int]painted{2: "is starting", 3: "is down: it keeps crashing"} {
-		bot := &api.Bot{Worker: &api.Worker{State: api.WorkerStarting, RecentCrashes: crashes}}
-		var plain style
-		if got := workerCondition(plain, st, bot); got != want {
-			t.Errorf("after %d crashes: %q", crashes, got)
-		}
-	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/cli/input"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -24,7 +25,7 @@ type statusBed struct {
 func onStatusBed(t *testing.T, setup fsm.WorkerSetup, test func(statusBed)) {
 	onWorkerBed(t, 0, func(b *workerBed) {
 		setup.Node, setup.Supervisor = b.lab.Node("joe").Self(), 1
-		b.commit(&fsm.SetUpWorker{Bot: DefaultBot, WorkerSetup: setup})
+		b.commit(&fsm.SetUpWorker{Bot: input.DefaultBot, WorkerSetup: setup})
 		b.offer(1)
 		b.must(pause.For(b.ctx, 2*time.Second)) // virtual; the timeline's first look finds no news
 		test(statusBed{b, setup.Node})
@@ -32,14 +33,14 @@ func onStatusBed(t *testing.T, setup fsm.WorkerSetup, test func(statusBed)) {
 }
 
 func (b statusBed) base(to fsm.Target) (set fileset.Set, rev uint64) {
-	b.lab.Node("joe").View(func(s *fsm.State) { set, rev = s.Bot(DefaultBot).Base(to) })
+	b.lab.Node("joe").View(func(s *fsm.State) { set, rev = s.Bot(input.DefaultBot).Base(to) })
 	return set, rev
 }
 
 func (b statusBed) write(w fsm.WriteFiles, path string) {
 	b.Helper()
 	base, rev := b.base(w.To)
-	w.Bot, w.Rev = DefaultBot, rev
+	w.Bot, w.Rev = input.DefaultBot, rev
 	file := &fileset.File{Path: path, Contents: fileset.Of(fmt.Append(nil, w.ID))}
 	for write := range w.Commands(base, base.With(fileset.Changes{path: file})) {
 		b.commit(write)
@@ -52,13 +53,13 @@ func (b statusBed) upload(n uint64) {
 
 func (b statusBed) installed(n, seq uint64) {
 	b.commit(&fsm.ReportInstall{
-		Bot: DefaultBot, Node: b.self, Release: n, ID: n, Install: fsm.Install{State: fsm.InstallDone, Seq: seq},
+		Bot: input.DefaultBot, Node: b.self, Release: n, ID: n, Install: fsm.Install{State: fsm.InstallDone, Seq: seq},
 	})
 }
 
 func (b statusBed) claim(unreplicated string) {
 	_, rev := b.base(fsm.ToFiles)
-	b.commit(&fsm.ClaimFiles{Bot: DefaultBot, Node: b.self, Rev: rev, Claim: 7, Unreplicated: unreplicated})
+	b.commit(&fsm.ClaimFiles{Bot: input.DefaultBot, Node: b.self, Rev: rev, Claim: 7, Unreplicated: unreplicated})
 }
 
 func (b statusBed) overview() api.Overview {
@@ -130,7 +131,7 @@ func TestStatusFollowsReleases(t *testing.T) {
 
 		b.end(1, fsm.CopyGone, "")
 		b.offer(4)
-		b.commit(&fsm.Rollback{Bot: DefaultBot, Rev: 3, Release: 1})
+		b.commit(&fsm.Rollback{Bot: input.DefaultBot, Rev: 3, Release: 1})
 		b.installed(1, 2)
 		b.ready(4)
 		b.wantProblems()
@@ -166,7 +167,7 @@ func TestStatusFollowsFiles(t *testing.T) {
 		b.happened("replicated; unreplicated again")
 		b.end(1, fsm.CopyGone, "")
 		_, rev := b.base(fsm.ToFiles)
-		b.commit(&fsm.ResetFiles{Bot: DefaultBot, Rev: rev})
+		b.commit(&fsm.ResetFiles{Bot: input.DefaultBot, Rev: rev})
 		b.happened("again; replicated loss_accepted")
 		b.wantProblems("worker_down")
 		b.run("status", 0, `can't start on far \(.botnode run. can.t replicate files\)\n.*files remove`)

@@ -12,6 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/botnode/botnode/cli"
+	"github.com/botnode/botnode/cli/start"
+	"github.com/botnode/botnode/cli/terminal"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/worker"
@@ -50,11 +52,11 @@ gateway URLs and a fixed client key, and keeps running after the end of the inpu
 
 With --new-application, the simulated Discord rejects privileged intents, as Discord does for an
 application that hasn't enabled them.`,
-		Args:          cli.WorkerArgs,
+		Args:          start.WorkerArgs,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		RunE: func(cmd *cobra.Command, command []string) error {
-			ctx, stop := signal.NotifyContext(cmd.Context(), cli.StopSignals()...)
+			ctx, stop := signal.NotifyContext(cmd.Context(), terminal.StopSignals()...)
 			defer stop()
 			if beside != nil {
 				switch {
@@ -137,7 +139,7 @@ func Run(ctx context.Context, o Options) error {
 	if len(o.Command) > 0 {
 		_, _ = fmt.Fprintln(o.Stderr, "note: only Discord is simulated; the bot writes to its real files and databases")
 	}
-	s, err := start(ctx, o)
+	s, err := startSession(ctx, o)
 	if err != nil {
 		return fmt.Errorf("dev: %w", err)
 	}

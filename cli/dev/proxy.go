@@ -8,7 +8,7 @@ import (
 	"net"
 
 	"github.com/botnode/botnode/admin"
-	"github.com/botnode/botnode/cli"
+	"github.com/botnode/botnode/cli/input"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/operator/errs"
@@ -29,7 +29,7 @@ func (s *session) putClientKey(ctx context.Context) error {
 	}
 	n := s.lab.Node(nodeID)
 	res, err := n.Apply(ctx, func(*fsm.State) fsm.Command {
-		return &fsm.PutClientKey{Bot: cli.DefaultBot, Key: fsm.ClientKey{
+		return &fsm.PutClientKey{Bot: input.DefaultBot, Key: fsm.ClientKey{
 			Name: "dev", Hash: clients.HashKey(clientKey()), Rights: fsm.RightEvents | fsm.RightREST, At: 1,
 		}}
 	})

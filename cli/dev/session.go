@@ -55,8 +55,8 @@ type session struct {
 	proxyPort, consolePort *port // nil for none
 }
 
-// start starts the node and waits until the bot is connected.
-func start(ctx context.Context, o Options) (*session, error) {
+// startSession starts the node and waits until the bot is connected.
+func startSession(ctx context.Context, o Options) (*session, error) {
 	o.Stdout = escaping{o.Stdout}
 	o.Stderr = zapcore.Lock(zapcore.AddSync(o.Stderr))
 	s := &session{o: o, fatal: make(chan error, 1)}

@@ -50,9 +50,9 @@ func joinedLiterals(expression ast.Node) (text string) {
 // A user of `botnode setup` gives no node a flag, and never types `botnode join`.
 func TestHintsFitUsersOfSetup(t *testing.T) {
 	// These files explain or check the flags. An error's title is a part of its group's id, and so stays.
-	aboutFlags := []string{"cli/flagtable.go", "cli/startworker.go", "cli/startfiles.go", "cli/startalerts.go", "node/errorlist/group.go"}
+	aboutFlags := []string{"cli/input/flagtable.go", "cli/start/worker.go", "cli/start/files.go", "cli/start/alerts.go", "node/errorlist/group.go"}
 	// These speak to somebody who joins nodes by hand.
-	aboutJoins := []string{"cli/join.go", "cli/demo", "membership/join.go", "node/cluster/join_again.go", "node/cluster/join_hint.go"}
+	aboutJoins := []string{"cli/cluster/join.go", "cli/demo", "membership/join.go", "node/cluster/join_again.go", "node/cluster/join_hint.go"}
 	for _, f := range sources(t) {
 		mayMatch := overriddenFlag.MatchString(f.text) || strings.Contains(f.text, "botnode join")
 		if !mayMatch || inAny(f.pkg, unranked) || under(f.pkg, testkit) {

@@ -25,7 +25,7 @@ import (
 
 var errKilled = errors.New("killed")
 
-// virtualProcess is a process of Virtual, and the cli.Host of its command line.
+// virtualProcess is a process of Virtual, and the start.Host of its command line.
 //
 // Go can't stop goroutines. So a process ends by losing its sockets and its log in one instant, and is cleaned up
 // afterwards. Its peers and its disk see the same as if a machine had lost its network just before it was killed.
@@ -101,7 +101,7 @@ func (p *virtualProcess) exit(code int) {
 	}
 }
 
-// NewProcess implements cli.Host.
+// NewProcess implements start.Host.
 func (p *virtualProcess) NewProcess(o process.Options) (_ *process.Process, err error) {
 	p.mu.Lock()
 	p.fatal = o.Node.Fatal
@@ -127,12 +127,12 @@ func (p *virtualProcess) NewProcess(o process.Options) (_ *process.Process, err 
 	return p.node, err
 }
 
-// DialContext implements cli.Host.
+// DialContext implements start.Host.
 func (p *virtualProcess) DialContext(ctx context.Context, network, addr string) (net.Conn, error) {
 	return p.host.DialContext(ctx, network, addr)
 }
 
-// Signals implements cli.Host.
+// Signals implements start.Host.
 func (p *virtualProcess) Signals() <-chan os.Signal { return p.signals }
 
 // Write appends to the log while the process lives.
