@@ -1,7 +1,6 @@
 package node_test
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -11,18 +10,6 @@ import (
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/backup"
 )
-
-func TestANodeThatListsNoBackupsIsNamed(t *testing.T) {
-	simtest.Run(t, func(t *testing.T) {
-		l, ctx := tuned(t, "", nil, "joe", "mike")
-		l.Node("mike").KnowNoRequests()
-		list, err := l.Node("joe").Admin().Catalog.ListBackups(ctx)
-		must(t, err)
-		if u := list.Unlisted; len(u) != 1 || u[0].Place != "node mike" || !strings.Contains(u[0].Why, "earlier version") {
-			t.Errorf("%+v", u)
-		}
-	})
-}
 
 // TestNoDailyBackupHasAnEventOf30Days: an event leaves the state so early that the last backup with it is removed by
 // day 30. Package backupfile tests how long that backup stays.

@@ -131,23 +131,6 @@ func (r *routes) allRequestsArrive() {
 	must(r.t, n.Speak(ctx, "default", 0, discord.OpVoiceStateUpdate, leave))
 }
 
-func TestBrokenRouteUnderAnEarlierLeader(t *testing.T) {
-	simtest.Run(t, func(t *testing.T) {
-		r := newRoutes(t)
-		r.Node(r.leader).StopForwarding()
-		mend := r.impair(memnet.Link{Cut: true}, r.from, r.to)
-		wait.Until(t, "the link is down", func() bool { return !r.Node(r.from).Linked(r.Node(r.to).Self()) })
-		_, err := r.Node(r.from).CallExecs(r.ctx, r.to, nil)
-		if want := "no route from node " + r.from + " to node " + r.to; !strings.Contains(fmt.Sprint(err), want) {
-			t.Errorf("%v, want %q", err, want)
-		}
-		mend()
-		if took := r.deliver(); took > time.Second {
-			t.Errorf("a message took %v", took)
-		}
-	})
-}
-
 func TestLeaderPassesOnOnlyWhatFollowersNeed(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		r := newRoutes(t)

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -69,13 +70,23 @@ func TestMatchingByOrder(t *testing.T) {
 	})
 }
 
+// matchByContent overrides the supervisor's MatchByOrder.
+func matchByContent(s *fsm.State) fsm.Command {
+	b := s.Bot(s.BotNames()[0])
+	config := b.Config
+	config.WorkerSettings = map[string]string{"worker_match_by_order": "false"}
+	text, _ := json.Marshal(config) // the state has read it from JSON
+	return &fsm.Configure{Bot: b.Name, Rev: b.ConfigRev, Config: text}
+}
+
 // An earlier run has stored its answers by their order, as all versions before 0.2b did.
 func TestRerunFindsAnswersByOrder(t *testing.T) {
 	for name, route := range creatingRoutes {
 		t.Run(name, func(t *testing.T) {
 			onRerunBedWith(t, fsm.KnownRules, link.Settings{MatchByOrder: true}, func(r *rerunBed) {
 				r.sendRows(route, "title 1")
-				r.killNode()
+				r.commit(r.nodes[0], matchByContent)
+				r.crash()
 				r.sendRows(route, "title 2")
 				r.wantShown("title 1 2")
 			})

@@ -58,7 +58,8 @@ func (d *dispatcher) proposeAcks() {
 		e := a.entry
 		if len(a.handlers) > 0 {
 			d.acknowledgeLater(protocol.EntryKey{Bot: e.Bot, Pos: e.Pos}, a.generation, &fsm.Done{
-				Bot: e.Bot, Shard: e.Shard, Pos: e.Pos, Handler: a.handlers[0], Also: a.handlers[1:], Runner: d.m.o.Self,
+				Bot: e.Bot, Shard: e.Shard, Pos: e.Pos, Runner: d.m.o.Self,
+				Handler: a.handlers[0], Also: a.handlers[1:],
 			})
 		}
 		awaited = awaited || d.m.ackAwaited(e)

@@ -56,7 +56,8 @@ func (e *Explainer) searchTimers(ctx context.Context, bot string, timers []*time
 	for i, t := range timers {
 		wg.Go(func() {
 			// Errors are ignored: the main search has reported the nodes that are missing, and an ended context.
-			result, _ := e.Search(ctx, story.Query{Bot: bot, Name: t.Name, Since: t.set.Add(-discordClockSkew), Limit: maxFirings})
+			since := t.set.Add(-discordClockSkew)
+			result, _ := e.Search(ctx, story.Query{Bot: bot, Name: t.Name, Since: since, Limit: maxFirings})
 			found[i] = result.Records
 		})
 	}

@@ -29,7 +29,7 @@ func laterGuards() []guard {
 			file: "fsm/step_names.go",
 			cut:  "b.keepOldNames()",
 			with: "_ = b",
-			pkg:  "test/scenario/author", test: "TestEventFromBeforeAnUpgradeKeepsItsNames",
+			test: "TestEventFromBeforeAnUpgradeKeepsItsNames",
 		},
 		{
 			name: "later/yielded", protects: "An entry that is on its way to another node doesn't begin here.",
