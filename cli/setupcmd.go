@@ -96,7 +96,7 @@ func (a *app) setupCommand() *cobra.Command {
 		if err := prepareUninstall(&o, cmd); err != nil {
 			return err
 		}
-		config.WarnOfOverridden(a.Caller.Printer, o.Settings)
+		config.WarnOfOverridden(a.Printer, o.Settings)
 		return a.runSetup(cmd.Context(), o, input.BoolFlag(fs, "yes"))
 	}
 	return c
@@ -175,8 +175,8 @@ func readAddrs(pairs []string) (map[string]string, error) {
 		host, hostErr := ssh.ParseHost(name)
 		addr, err := netip.ParseAddr(ip)
 		if hostErr != nil || err != nil || !addr.IsGlobalUnicast() || addr.Zone() != "" {
-			return nil,
-				terminal.Usagef("--addr %s: expected HOST=IP, with an address that other machines can reach", pair)
+			return nil, terminal.Usagef(
+				"--addr %s: expected HOST=IP, with an address that other machines can reach", pair)
 		}
 		addrs[host.Name] = addr.String()
 	}

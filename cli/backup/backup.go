@@ -32,7 +32,7 @@ func (a backupCommands) command() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		remote.WarnOfStaleFiles(a.Caller.Printer, h)
+		remote.WarnOfStaleFiles(a.Printer, h)
 		noteDownload(ctx, a.Caller, c, h)
 		if *asJSON {
 			return a.PrintJSON(backupFile{Header: h, Format: backupfile.Format, SizeBytes: n})

@@ -84,7 +84,7 @@ func (r *restoration) present(ctx context.Context, bot string) (files string, re
 	case err != nil:
 		return "?", releases
 	}
-	WarnOfNewer(r.Sources.Caller, &list)
+	WarnOfNewer(r.Caller, &list)
 	releases, _ = client.Releases().List(ctx)
 	return terminal.AmountText(list.Count, list.SizeBytes), releases
 }

@@ -73,8 +73,8 @@ func botOfBackup(s *fsm.State, name string) (*fsm.Bot, error) {
 	if found := s.Bot(name); found != nil {
 		return found, nil
 	}
-	return nil,
-		terminal.Usagef("--bot must name one of the backup's bots: %s", terminal.OrDash(strings.Join(names, ", ")))
+	return nil, terminal.Usagef(
+		"--bot must name one of the backup's bots: %s", terminal.OrDash(strings.Join(names, ", ")))
 }
 
 func (s *Sources) savedFiles(ctx context.Context) ([]api.SavedFiles, error) {
@@ -181,7 +181,7 @@ func (s *Sources) NameOf(ctx context.Context, arg string, paths []string) (strin
 // newestBefore returns the name of the newest version that isn't newer than a time, and has all of some paths.
 func (s *Sources) newestBefore(ctx context.Context, at time.Time, paths []string) (string, error) {
 	list := s.listWithSavedFiles(ctx)
-	warnOfUnlisted(s.Caller.Printer, list.Unlisted)
+	warnOfUnlisted(s.Printer, list.Unlisted)
 	whole := slices.DeleteFunc(list.Backups, func(e backupEntry) bool {
 		return e.SavedFiles != nil && len(fileset.Uncovered(e.SavedFiles.Paths, paths)) > 0
 	})

@@ -29,14 +29,14 @@ func (a backupCommands) list() *cobra.Command {
 	return a.Remote(c, 0, func(ctx context.Context, client *api.Client, _ []string) error {
 		list := NewSources(a.Caller, client, "").listWithSavedFiles(ctx)
 		if len(list.Backups) == 0 && list.clusterErr != nil {
-			warnOfUnlisted(a.Caller.Printer, list.Unlisted[1:])
+			warnOfUnlisted(a.Printer, list.Unlisted[1:])
 			return list.clusterErr
 		}
-		warnOfUnlisted(a.Caller.Printer, list.Unlisted)
+		warnOfUnlisted(a.Printer, list.Unlisted)
 		if *asJSON {
 			return a.PrintJSON(list)
 		}
-		printBackups(a.Caller.Printer, list.Backups)
+		printBackups(a.Printer, list.Backups)
 		return nil
 	})
 }
@@ -106,7 +106,7 @@ func (a backupCommands) get() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		remote.WarnOfStaleFiles(a.Caller.Printer, f.Header)
+		remote.WarnOfStaleFiles(a.Printer, f.Header)
 		noteDownload(ctx, a.Caller, client, f.Header)
 		a.Printf("%s: %s, index %d\n", terminal.Visible(path), terminal.BytesText(uint64(f.size)), f.Index)
 		return nil

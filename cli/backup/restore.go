@@ -78,7 +78,7 @@ func (r *restoration) run(ctx context.Context) error {
 	if err := r.compare(ctx); err != nil {
 		return err
 	}
-	WarnOfErasures(r.Sources.Caller.Printer, &r.status, r.from.Created)
+	WarnOfErasures(r.Printer, &r.status, r.from.Created)
 	if err := r.ask(ctx); err != nil {
 		return err
 	}

@@ -237,7 +237,7 @@ func (s *Sources) find(ctx context.Context, name string) (backupEntry, error) {
 	case 1:
 		return found[0], nil
 	case 0:
-		warnOfUnlisted(s.Caller.Printer, list.Unlisted)
+		warnOfUnlisted(s.Printer, list.Unlisted)
 		return backupEntry{}, errs.WithHint(terminal.Usagef("%s: no such file or backup", name),
 			"`botnode backup list` shows the backups")
 	}

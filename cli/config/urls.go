@@ -41,8 +41,8 @@ func (a configCommands) takeSecretURLs(
 		}
 	}
 	if len(asked) > 1 {
-		return nil, nil,
-			terminal.Usagef("only one URL can be read at a time: run `botnode config set` once for each key")
+		return nil, nil, terminal.Usagef(
+			"only one URL can be read at a time: run `botnode config set` once for each key")
 	}
 	for _, key := range asked {
 		values[key.Name], err = a.readSecretURL(ctx, key)

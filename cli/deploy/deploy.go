@@ -151,7 +151,7 @@ func (a DeployCommands) deploy() *cobra.Command {
 		if err := deployphase.CheckWithoutMigration(newestRelease(&r.list)); err != nil && !fs.Changed("migrate") {
 			return nil, err
 		}
-		inspect.WarnOfOverlap(r.AnyNode.Printer, r.before.Worker.OverlapUnsafe)
+		inspect.WarnOfOverlap(r.Printer, r.before.Worker.OverlapUnsafe)
 		o.Install, o.Build = r.shellCommands(fs)
 		plan := DeployPlan{Printer: n.Printer, Answers: Answers(a.Caller), List: &r.list, Options: &o,
 			allowsOtherBot: *yes}

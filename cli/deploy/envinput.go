@@ -49,8 +49,8 @@ func (a envCommands) readSet(ctx context.Context, args []string) (change api.Env
 	fd, hasTerminal := a.TerminalInput()
 	// `env set NAME VALUE` is a likely mistake, and a prompt for the second "name" would show the secret.
 	if len(missing) > 1 {
-		return change,
-			terminal.Usagef("only one NAME may lack its value: write NAME=VALUE, or give one NAME and then its " +
+		return change, terminal.Usagef(
+			"only one NAME may lack its value: write NAME=VALUE, or give one NAME and then its " +
 				"value; `botnode env import` sets many secrets at once")
 	}
 	for _, name := range missing {

@@ -270,7 +270,7 @@ func (r *filesRestore) show(ctx context.Context) {
 	if status, err := r.node.Client.Status(reading, false); err != nil {
 		r.Warnf("can't tell whether `botnode forget` has been used since: %s\n", terminal.Visible(err.Error()))
 	} else {
-		backup.WarnOfErasures(r.Caller.Printer, &status, r.from.At)
+		backup.WarnOfErasures(r.Printer, &status, r.from.At)
 	}
 }
 

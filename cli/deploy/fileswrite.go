@@ -39,8 +39,8 @@ func (a fileCommands) put() *cobra.Command {
 	return deploying(a.Caller, c, func(ctx context.Context, n *remote.AnyNode, args []string) (any, error) {
 		name, err := pack.CleanPath(args[0])
 		if err != nil {
-			return nil,
-				errs.WithHint(&terminal.UsageError{Err: err}, "PATH is the name on the nodes, and --from the one here")
+			return nil, errs.WithHint(
+				&terminal.UsageError{Err: err}, "PATH is the name on the nodes, and --from the one here")
 		}
 		set, err := pack.Load(cmp.Or(*from, args[0]), name)
 		if err != nil {

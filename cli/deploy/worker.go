@@ -88,7 +88,7 @@ func (a workerCommands) restart() *cobra.Command {
 			return a.restartPart(ctx, client, *part, wait)
 		}
 		before, _ := client.Worker().Status(ctx) // the restart reports the error
-		inspect.WarnOfOverlap(a.Caller.Printer, before.OverlapUnsafe)
+		inspect.WarnOfOverlap(a.Printer, before.OverlapUnsafe)
 		asked, err := askForRestart(ctx, client, wait)
 		if err != nil {
 			return err

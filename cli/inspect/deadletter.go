@@ -85,8 +85,8 @@ func (a deadLetterCommands) show() *cobra.Command {
 func parsePosition(text string) (uint64, error) {
 	pos, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {
-		return 0,
-			terminal.Usagef("invalid position %q: use a number from the POS column of `botnode dead-letter list`", text)
+		return 0, terminal.Usagef(
+			"invalid position %q: use a number from the POS column of `botnode dead-letter list`", text)
 	}
 	return pos, nil
 }

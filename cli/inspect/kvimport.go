@@ -49,7 +49,7 @@ func (a kvCommands) load() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		n, err := writeKeys(ctx, a.Caller.Printer, client, keys, shown)
+		n, err := writeKeys(ctx, a.Printer, client, keys, shown)
 		a.Printf("written: %s\n", plural.Of(n, "key"))
 		if err != nil {
 			a.Warnf("import of %s incomplete: at least %d written; it is safe to repeat the import\n",
@@ -88,16 +88,16 @@ func (a kvCommands) readKeys(path string, keepBytes bool, shown *terminal.Progre
 			"nothing was written; `botnode kv import --help` shows a valid file")
 	}
 	if list.NotUTF8 != "" && !keepBytes {
-		return nil,
-			errs.WithHint(terminal.FileError(name, fmt.Errorf("key %q: the value is not valid UTF-8", list.NotUTF8)),
-				"nothing was written; save the file as UTF-8, or pass --keep-bytes to import the bytes unchanged")
+		return nil, errs.WithHint(
+			terminal.FileError(name, fmt.Errorf("key %q: the value is not valid UTF-8", list.NotUTF8)),
+			"nothing was written; save the file as UTF-8, or pass --keep-bytes to import the bytes unchanged")
 	}
 	keys := slices.DeleteFunc(list.Keys, func(k kvjson.Item) bool { return inTimeline(k.Key) })
 	if n := len(list.Keys) - len(keys); n > 0 {
 		a.Warnf("skipped %s of the source cluster's timeline (its history of status changes), "+
 			"which applies only to that cluster\n", plural.Of(n, "key"))
 	}
-	notePast(a.Caller.Printer, keys, now)
+	notePast(a.Printer, keys, now)
 	return keys, nil
 }
 

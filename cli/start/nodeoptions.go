@@ -60,15 +60,15 @@ func (a *Starter) nodeOptions(fs *pflag.FlagSet) (node.Options, error) {
 	}
 	var err error
 	if o.SyncTimeout, err = time.ParseDuration(input.Text(fs, "sync-timeout")); err != nil || o.SyncTimeout < 0 {
-		return o,
-			terminal.Usagef("--sync-timeout: invalid duration %q: must be 0s or more", input.Text(fs, "sync-timeout"))
+		return o, terminal.Usagef(
+			"--sync-timeout: invalid duration %q: must be 0s or more", input.Text(fs, "sync-timeout"))
 	}
 	o.Backup = backup.Schedule{Dir: input.Text(fs, "backup-dir"), Keep: input.Count(fs, "backup-keep")}
 	o.Backup.Daily = input.BoolFlag(fs, "backup-daily")
 	if o.Backup.Every, err = time.ParseDuration(input.Text(fs, "backup-every")); err != nil ||
 		o.Backup.Every < time.Second {
-		return o,
-			terminal.Usagef("--backup-every: invalid duration %q: must be at least 1s", input.Text(fs, "backup-every"))
+		return o, terminal.Usagef(
+			"--backup-every: invalid duration %q: must be at least 1s", input.Text(fs, "backup-every"))
 	}
 	if o.Backup.Daily && o.Backup.Dir == "" {
 		return o, terminal.Usagef("--backup-daily needs --backup-dir")
@@ -167,8 +167,8 @@ func handlerDrainTimeout(given string) (time.Duration, error) {
 func maxBacklog(bytes int64) (int64, error) {
 	inRange := bytes >= minBacklog<<20 && bytes <= maxCount<<20
 	if bytes != 0 && !inRange {
-		return 0,
-			terminal.Usagef("--max-backlog must be between %d and %d MiB, or 0 for no limit", minBacklog, maxCount)
+		return 0, terminal.Usagef(
+			"--max-backlog must be between %d and %d MiB, or 0 for no limit", minBacklog, maxCount)
 	}
 	return bytes, nil
 }

@@ -22,8 +22,8 @@ func offsiteTarget(fs *pflag.FlagSet, backups backup.Schedule) (*offsite.Target,
 		return nil, terminal.Usagef("--backup-s3: %w", err)
 	}
 	if backups.Dir == "" {
-		return nil,
-			terminal.Usagef("--backup-s3 needs --backup-dir: backups are saved in that directory first, then uploaded")
+		return nil, terminal.Usagef(
+			"--backup-s3 needs --backup-dir: backups are saved in that directory first, then uploaded")
 	}
 	return &t, nil
 }

@@ -45,10 +45,10 @@ func proxyOptions(fs *pflag.FlagSet) (c proxyConfig, err error) {
 	}
 	host, _, _ := net.SplitHostPort(c.addr) // checkAddr has split it
 	if c.cert == "" && !input.BoolFlag(fs, "insecure") && host != "" && !admin.Loopback(host) {
-		return c,
-			&terminal.UsageError{Err: errs.WithHint(fmt.Errorf("%w: --proxy-addr %s", proxy.ErrInsecureBind, c.addr),
-				"set --proxy-tls-cert and --proxy-tls-key, listen on 127.0.0.1, or pass --insecure to send keys and "+
-					"messages unencrypted")}
+		return c, &terminal.UsageError{Err: errs.WithHint(
+			fmt.Errorf("%w: --proxy-addr %s", proxy.ErrInsecureBind, c.addr),
+			"set --proxy-tls-cert and --proxy-tls-key, listen on 127.0.0.1, or pass --insecure to send keys and "+
+				"messages unencrypted")}
 	}
 	return c, nil
 }

@@ -103,8 +103,8 @@ func workerBot(bots []*node.Bot, name string) (*node.Bot, error) {
 	case name != "":
 		return nil, terminal.Usagef("--bot: bot %q is not configured on this node", name)
 	case len(bots) > 1:
-		return nil,
-			terminal.Usagef("there are %d bots: use --bot to choose the one that the worker belongs to", len(bots))
+		return nil, terminal.Usagef(
+			"there are %d bots: use --bot to choose the one that the worker belongs to", len(bots))
 	}
 	return bots[0], nil
 }
