@@ -329,3 +329,28 @@ func TestEveryCodeIsDocumented(t *testing.T) {
 		}
 	}
 }
+
+// TestLimitsSayWhatIsSaid: the words in the table of limits are those of a refusal.
+func TestLimitsSayWhatIsSaid(t *testing.T) {
+	var code strings.Builder
+	for _, dir := range []string{
+		"admin", "fsm", "node", "proxy", "proxy/api",
+		"internal/input/kvjson", "internal/operator/errs", "internal/workerfiles/filetar",
+	} {
+		files, err := filepath.Glob(filepath.Join("..", dir, "*.go"))
+		must(t, err)
+		for _, path := range files {
+			if name := filepath.Base(path); strings.HasSuffix(name, "_test.go") || name == "limits.go" {
+				continue
+			}
+			text, err := os.ReadFile(path)
+			must(t, err)
+			code.Write(text)
+		}
+	}
+	for _, l := range limits() {
+		if !strings.Contains(code.String(), l[2]) {
+			t.Errorf("%s: nothing says %q", l[0], l[2])
+		}
+	}
+}

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"encoding/json"
-	"io"
 	"maps"
 	"net/http"
 	"slices"
@@ -15,8 +14,7 @@ import (
 	"github.com/botnode/botnode/admin/api"
 )
 
-// stored is a store behind the routes of a node, which gives a key a page. Like the released nodes it
-// has no POST /kv.
+// stored is a store behind the routes of a node, which gives a key a page.
 type stored struct {
 	mu    sync.Mutex // guards items
 	items map[string]string
@@ -26,14 +24,16 @@ func (s *stored) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if r.Method == http.MethodPost {
-		w.WriteHeader(http.StatusNotFound)
-		_, _ = io.WriteString(w, `{"error":{"code":"not_found","message":"not found"}}`)
-		return
-	}
-	if r.Method == http.MethodPut {
-		b, _ := io.ReadAll(r.Body)
-		s.items[strings.TrimPrefix(r.URL.Path, "/v1/kv/")] = string(b) + r.URL.Query().Get("expires_ms")
-		reply(w, api.KVItem{Version: 1})
+		var items []api.KVItem
+		_ = json.NewDecoder(r.Body).Decode(&items) // the test notices missing keys
+		for _, it := range items {
+			value := string(it.ValueBase64)
+			if it.ExpiresMS != 0 {
+				value += strconv.FormatInt(it.ExpiresMS, 10)
+			}
+			s.items[string(it.KeyBase64)] = value
+		}
+		w.WriteHeader(http.StatusNoContent)
 		return
 	}
 	keys := slices.Sorted(maps.Keys(s.items))

@@ -123,13 +123,17 @@ func stub() http.Handler {
 		mux.HandleFunc(pattern, answering(v))
 	}
 	mux.HandleFunc("PUT /v1/config", putConfig)
-	mux.HandleFunc("POST /v1/dead-letters/drop", func(w http.ResponseWriter, _ *http.Request) { // as an older node does
-		http.Error(w, `{"error":{"code":"not_found"}}`, http.StatusNotFound)
+	mux.HandleFunc("POST /v1/dead-letters/drop", func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Query().Has("handler") {
+			reply(w, api.DeadLetterCounts{Shared: 1})
+			return
+		}
+		reply(w, api.DeadLetterCounts{Done: 1})
 	})
 	mux.HandleFunc("GET /v1/dead-letters", func(w http.ResponseWriter, r *http.Request) {
 		letters := []api.DeadLetter{{Pos: 9, Type: "MESSAGE_CREATE", Handlers: []string{"save", "post"}, Attempts: 5, Guild: "11", User: "33",
 			Error: "handler panicked\nin a very long line that says what has happened, and where"}}
-		if r.URL.Query().Get("from") == "10" {
+		if r.URL.Query().Get("from") == "10" || r.URL.Query().Get("handler") == "other" {
 			letters = nil
 		}
 		reply(w, letters)
