@@ -86,6 +86,7 @@ func TestRerunFindsAnswersByOrder(t *testing.T) {
 			onRerunBedWith(t, fsm.KnownRules, link.Settings{MatchByOrder: true}, func(r *rerunBed) {
 				r.sendRows(route, "title 1")
 				r.commit(r.nodes[0], matchByContent)
+				r.program.s.expect(link.OpSettings)
 				r.crash()
 				r.sendRows(route, "title 2")
 				r.wantShown("title 1 2")
