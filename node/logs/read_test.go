@@ -78,10 +78,10 @@ func TestInvalidCursors(t *testing.T) {
 func TestWhyMissing(t *testing.T) {
 	t.Parallel()
 	for want, r := range map[string]peers.Reply{
-		"is down":         {Err: peers.ErrDown},
-		"doesn't answer":  {Err: peers.ErrTimedOut},
-		"--logs-keep":     {Answer: peers.Answer{Logs: &botlog.Result{Off: true}}},
-		"check its disk":  {Answer: peers.Answer{Logs: &botlog.Result{Damaged: true}}},
+		"is down":        {Err: peers.ErrDown},
+		"doesn't answer": {Err: peers.ErrTimedOut},
+		"--logs-keep":    {Answer: peers.Answer{Logs: &botlog.Result{Off: true}}},
+		"check its disk": {Answer: peers.Answer{Logs: &botlog.Result{Damaged: true}}},
 	} {
 		if got := whyMissing(&r); !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/cache"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/cache"
 )
 
 var (
