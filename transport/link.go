@@ -78,19 +78,18 @@ type link struct {
 // Watch keeps a link to the node id at addr, across the node's restarts, until Unwatch. Watching an address again under
 // another id replaces the earlier watch.
 func (t *Transport) Watch(addr, id string) {
-	ctx, cancel := context.WithCancel(t.ctx)
-	l := &link{t: t, addr: addr, id: id, cancel: cancel, called: make(chan struct{}, 1), peer: Peer{ID: id, Addr: addr}}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	old := t.links[addr]
 	watchedAlready := old != nil && old.id == id
 	if t.closing || watchedAlready {
-		cancel()
 		return
 	}
 	if old != nil {
 		old.cancel()
 	}
+	ctx, cancel := context.WithCancel(t.ctx)
+	l := &link{t: t, addr: addr, id: id, cancel: cancel, called: make(chan struct{}, 1), peer: Peer{ID: id, Addr: addr}}
 	t.links[addr] = l
 	t.wg.Go(func() { l.run(ctx) })
 }

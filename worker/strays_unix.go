@@ -27,6 +27,7 @@ type strays struct {
 	known map[int]uint64
 	// armed has the disarm functions of killAtExit, by process group. It is nil after release.
 	armed map[int]func()
+	sieve proctable.Sieve // for sampleCopy
 }
 
 // find returns the strays that are running.
@@ -34,12 +35,34 @@ func (s *strays) find() []proctable.Process {
 	return slices.DeleteFunc(s.wholeCopy(), func(p proctable.Process) bool { return p.Group == s.first })
 }
 
-// wholeCopy returns the copy's running processes, in its group or not. It begins with the processes that surely belong
-// to the copy, and adds all their descendants.
-func (s *strays) wholeCopy() (found []proctable.Process) {
+// wholeCopy returns the copy's running processes, in its group or not.
+func (s *strays) wholeCopy() []proctable.Process {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	table := proctable.Read()
+	return s.copyAmong(proctable.Read())
+}
+
+// sampleCopy is wholeCopy for measurements, which repeat. It reads other programs' processes only once.
+func (s *strays) sampleCopy() []proctable.Process {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	table := s.sieve.Read()
+	found := s.copyAmong(table)
+	watched := ancestors(table)
+	for _, p := range found {
+		watched[p.PID] = true
+	}
+	for _, p := range table {
+		if !watched[p.PID] {
+			s.sieve.Ignore(p)
+		}
+	}
+	return found
+}
+
+// copyAmong returns the copy's running processes in a table. It begins with the processes that surely belong to the
+// copy, and adds all their descendants. s.mu is held.
+func (s *strays) copyAmong(table map[int]proctable.Process) (found []proctable.Process) {
 	adopters := ancestors(table)
 	children := make(map[int][]proctable.Process)
 	var own []proctable.Process

@@ -93,7 +93,7 @@ func (t *tree) resume() {
 }
 
 func (t *tree) consumption() Consumption {
-	all := t.strays.wholeCopy()
+	all := t.strays.sampleCopy()
 	c := Consumption{Processes: len(all), Memory: memoryOf(all)}
 	for _, p := range all {
 		c.CPU += p.CPU

@@ -7,7 +7,7 @@ import (
 	"github.com/botnode/botnode/worker/link"
 )
 
-// A copy is measured soon after its start, and then seldom, because a measurement reads the whole table of processes.
+// A copy is measured soon after its start, and then seldom, because a measurement lists all processes of the machine.
 const (
 	firstMeasurement = time.Second
 	measureEvery     = 5 * time.Second

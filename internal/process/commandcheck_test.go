@@ -51,17 +51,21 @@ func TestAMissingRuntimeIsAProblem(t *testing.T) {
 		return wait.That(false, "%v, %+v", err, st.Problems)
 	})
 
+	check := func(o *worker.Options) status.CommandCheck {
+		found, _ := p.checkCommand(t.Context(), o, &commandInputs{isAlone: true}, &runtimeReader{})
+		return found
+	}
 	awaitsDeploy := *o.Worker
 	awaitsDeploy.Settings.NeedsRelease = true
-	if got := p.checkCommand(t.Context(), &awaitsDeploy, &runtimeReader{}); got != (status.CommandCheck{}) {
+	if got := check(&awaitsDeploy); got != (status.CommandCheck{}) {
 		t.Errorf("before the first deploy: %+v", got)
 	}
 	write(runtime, "")
-	if got := p.checkCommand(t.Context(), o.Worker, &runtimeReader{}); got != (status.CommandCheck{NoCode: true}) {
+	if got := check(o.Worker); got != (status.CommandCheck{NoCode: true}) {
 		t.Errorf("with the runtime: %+v", got)
 	}
 	write(filepath.Join(home, "bot.js"), "")
-	if got := p.checkCommand(t.Context(), o.Worker, &runtimeReader{}); got != (status.CommandCheck{}) {
+	if got := check(o.Worker); got != (status.CommandCheck{}) {
 		t.Errorf("with the code too: %+v", got)
 	}
 }

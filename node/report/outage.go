@@ -23,8 +23,9 @@ import (
 // which tells the next process when an outage began. It isn't synced: a time that is a little old does no harm.
 const AnsweredFile = "answered"
 
-// markEvery is how often the modification time of AnsweredFile is set.
-const markEvery = pause.Beat
+// markEvery is how often the modification time of AnsweredFile is set. After a crash, an outage may seem that much
+// longer than it was.
+const markEvery = time.Second
 
 // LastAnswered returns when a leader last answered the node whose data directory is dir; zero if that is unknown.
 func LastAnswered(dir string) time.Time {
@@ -44,7 +45,7 @@ func (h *History) saveLastAnswered(ctx context.Context) {
 		return
 	}
 	marked := h.Recorder.LastAnswered()
-	pause.Every(ctx, markEvery, func(time.Time) {
+	mark := func(time.Time) {
 		at := h.Recorder.LastAnswered()
 		if at.Equal(marked) {
 			return
@@ -53,7 +54,9 @@ func (h *History) saveLastAnswered(ctx context.Context) {
 		if err := touch(filepath.Join(h.Dir, AnsweredFile), at); err != nil {
 			h.Log.Debug("can't save the time of the last leader contact", zap.Error(err))
 		}
-	})
+	}
+	pause.Every(ctx, markEvery, mark)
+	mark(time.Now())
 }
 
 // touch sets a file's modification time, and creates the file if it is missing.

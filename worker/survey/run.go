@@ -21,11 +21,12 @@ type run struct {
 	started   time.Time
 	processes worker.Processes
 	ended     bool
+	sieve     *proctable.Sieve // used only during a look
 }
 
 // Watch notes where a copy is about to start. It doesn't look at that folder, because a take-over waits for it.
 func (s *Survey) Watch(at *worker.Place) worker.Run {
-	return &run{s: s, release: at.Release, dir: resolve(at.Dir)}
+	return &run{s: s, release: at.Release, dir: resolve(at.Dir), sieve: new(proctable.Sieve)}
 }
 
 // Started implements worker.Run.
@@ -63,10 +64,11 @@ func (r *run) openForWriting() (paths []string) {
 	if group == 0 {
 		return nil
 	}
-	table := proctable.Read()
+	table := r.sieve.Read()
 	for _, p := range table {
 		// A child of the copy's session counts too, since the programs of pm2 have sessions of their own.
 		if p.Session != group && table[p.Parent].Session != group {
+			r.sieve.Ignore(p)
 			continue
 		}
 		dir := filepath.Join("/proc", strconv.Itoa(p.PID), "fd")

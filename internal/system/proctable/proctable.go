@@ -31,13 +31,19 @@ type Process struct {
 }
 
 // Read returns the processes by PID.
-func Read() map[int]Process {
+func Read() map[int]Process { return readWanted(func(string) bool { return true }) }
+
+// readWanted is Read for the entries of /proc that a function accepts.
+func readWanted(isWanted func(name string) bool) map[int]Process {
 	if self, _ := os.Readlink("/proc/self"); self != strconv.Itoa(os.Getpid()) {
 		return nil // there is no /proc, or its numbers are those of another namespace
 	}
 	table := make(map[int]Process)
 	entries, _ := os.ReadDir("/proc")
 	for _, entry := range entries {
+		if !isWanted(entry.Name()) {
+			continue
+		}
 		if p, ok := read(entry.Name()); ok {
 			table[p.PID] = p
 		}
