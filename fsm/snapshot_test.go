@@ -131,6 +131,25 @@ func TestSnapshotGoesOn(t *testing.T) {
 
 // TestDamagedSnapshots restores snapshots with one byte changed, cut short or
 // too long: each is refused, and the old state stays.
+func TestPreviewHasAllButTheCaches(t *testing.T) {
+	from := full(t)
+	snap := from.snapshot()
+	s, index, err := PreviewSnapshot(bytes.NewReader(snap), nil)
+	want := from.state.Counts()
+	if want.Guilds == 0 {
+		t.Fatal("the state has no cache to leave out")
+	}
+	want.Guilds = 0
+	if err != nil || index != from.index || s.Counts() != want {
+		t.Fatalf("%+v at %d: %v", s, index, err)
+	}
+	stream := unpacked(t, snap)
+	stream[bytes.Index(stream, []byte("bncache"))] ^= 1
+	if _, _, err := PreviewSnapshot(bytes.NewReader(packed(stream)), nil); !errors.Is(err, ErrMalformed) {
+		t.Errorf("with a damaged cache: %v", err)
+	}
+}
+
 func TestDamagedSnapshots(t *testing.T) {
 	from := full(t)
 	snap, whole := from.snapshot(), from.state.Digest()

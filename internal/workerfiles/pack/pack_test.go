@@ -213,3 +213,37 @@ func TestFoldersAreAddedWhereNothingIs(t *testing.T) {
 	wantText(t, fmt.Sprint(err),
 		`folders in the project file: "../logs" is not a path inside the bot's folder, such as data/bot.db`)
 }
+
+func TestACredentialIsFoundInEachEncoding(t *testing.T) {
+	const token = "bnadmin.name.0123456789abcdef0123456789abcdef"
+	wide := strings.Join(strings.Split(token, ""), "\x00")
+	for text, want := range map[string]bool{
+		token: true, "\ufeff" + token + "\r\n": true, "\xff\xfe" + wide + "\x00": true, "\xfe\xff\x00" + wide: true,
+		"": false, "bn": false, "// " + token: false,
+	} {
+		file := filepath.Join(t.TempDir(), "file")
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if info, err := os.Stat(file); err != nil || IsCredential(file, info) != want {
+			t.Errorf("%q: want %t; %v", text, want, err)
+		}
+	}
+}
+
+func TestManyFilesAreSaved(t *testing.T) {
+	files := fileset.Changes{}
+	for i := range 150 {
+		// The files of a folder come both before and after those of its subfolder.
+		name := fmt.Sprintf("data/%d/%s%d", i%3, []string{"a", "m/a", "z"}[i/50], i)
+		files[name] = &fileset.File{Path: name, Contents: fileset.Of([]byte(name))}
+	}
+	want := fileset.Set{}.With(files)
+	local := filepath.Join(t.TempDir(), "out")
+	if err := Save(want, "data", local, false); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := Load(local, "data"); err != nil || got.Sum() != want.Sum() {
+		t.Errorf("%q: %v", got.Paths(), err)
+	}
+}
