@@ -23,9 +23,9 @@ import (
 // which tells the next process when an outage began. It isn't synced: a time that is a little old does no harm.
 const AnsweredFile = "answered"
 
-// markEvery is how often the modification time of AnsweredFile is set. After a crash, an outage may seem that much
-// longer than it was.
-const markEvery = time.Second
+// markAfter is the least time between two changes of AnsweredFile. A leader answers once a beat, so every second answer
+// is saved. After a crash, an outage may seem two beats longer than it was.
+const markAfter = pause.Beat * 3 / 2
 
 // LastAnswered returns when a leader last answered the node whose data directory is dir; zero if that is unknown.
 func LastAnswered(dir string) time.Time {
@@ -44,19 +44,22 @@ func (h *History) saveLastAnswered(ctx context.Context) {
 	if h.Dir == "" {
 		return
 	}
-	marked := h.Recorder.LastAnswered()
-	mark := func(time.Time) {
-		at := h.Recorder.LastAnswered()
-		if at.Equal(marked) {
+	var marked time.Time
+	for {
+		select {
+		case <-h.Recorder.Answered():
+		case <-ctx.Done():
 			return
+		}
+		at := h.Recorder.LastAnswered()
+		if at.Sub(marked) < markAfter {
+			continue
 		}
 		marked = at
 		if err := touch(filepath.Join(h.Dir, AnsweredFile), at); err != nil {
 			h.Log.Debug("can't save the time of the last leader contact", zap.Error(err))
 		}
 	}
-	pause.Every(ctx, markEvery, mark)
-	mark(time.Now())
 }
 
 // touch sets a file's modification time, and creates the file if it is missing.

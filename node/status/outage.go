@@ -43,7 +43,14 @@ func (r *Recorder) LeaderAnswered(lapsed bool) {
 		}
 	}
 	r.answered = now
+	select {
+	case r.wasAnswered <- struct{}{}:
+	default:
+	}
 }
+
+// Answered signals that LastAnswered has changed.
+func (r *Recorder) Answered() <-chan struct{} { return r.wasAnswered }
 
 // LastAnswered returns when a leader last answered this node; zero for never.
 func (r *Recorder) LastAnswered() time.Time {

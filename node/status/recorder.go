@@ -43,6 +43,8 @@ type Recorder struct {
 	lapse    span                 // the last finished time without a leader's answer
 	outage   span                 // the part of lapse in which no other node had an answer either
 	lapsed   chan struct{}        // capacity 1: a lapse has ended
+
+	wasAnswered chan struct{} // capacity 1: a leader has answered
 }
 
 // NewRecorder makes the recorder of a process.
@@ -50,6 +52,7 @@ func NewRecorder(self fsm.NodeRef) *Recorder {
 	return &Recorder{
 		Series: newSeriesStore(self), self: self, seen: ring{max: maxHappenings}, warnings: ring{max: maxWarnings},
 		bots: make(map[string]*botCounters), silent: make(map[fsm.NodeRef]span), lapsed: make(chan struct{}, 1),
+		wasAnswered: make(chan struct{}, 1),
 	}
 }
 
