@@ -21,7 +21,8 @@ type Observer interface {
 
 // Machine is a State behind a lock: one goroutine applies, any may read.
 type Machine struct {
-	rules atomic.Uint64 // a copy of state.Rules
+	rules   atomic.Uint64                 // a copy of state.Rules
+	offered atomic.Pointer[decodedCaches] // see OfferCaches
 
 	// Strict compares the digest with one computed from scratch after each
 	// entry, and panics when they differ. For tests. Set before use.
@@ -292,7 +293,7 @@ func (m *Machine) Capture() (*Capture, error) {
 
 // Restore replaces the state by a snapshot's. On an error the old one stays.
 func (m *Machine) Restore(from io.Reader) error {
-	next, index, err := readSnapshot(from, readOptions{had: m.pendingAt})
+	next, index, err := readSnapshot(from, readOptions{had: m.pendingAt, decoded: m.offered.Swap(nil)})
 	if err != nil {
 		return err
 	}

@@ -34,6 +34,7 @@ func PreviewSnapshot(from io.Reader, room func(unpacked int64) error) (*State, u
 type readOptions struct {
 	room        func(unpacked int64) error // see ReadSnapshotWithin
 	had         func(*Entry) *Entry        // finds entries in memory whose payloads can be shared: see entryLoader
+	decoded     *decodedCaches
 	skipsCaches bool
 }
 
@@ -47,7 +48,7 @@ func readSnapshot(from io.Reader, o readOptions) (*State, uint64, error) {
 		meter:         m,
 		s:             NewState(),
 		entries:       entryLoader{had: o.had, names: make(map[string]string)},
-		skipsCaches:   o.skipsCaches,
+		options:       o,
 	}
 	for !l.over {
 		sum := l.hash.Sum128().Bytes()
@@ -127,8 +128,7 @@ type loader struct {
 	entries entryLoader
 	begun   bool // the head was read
 	over    bool // the end was read
-
-	skipsCaches bool
+	options readOptions
 }
 
 // section reads one section. sum is the checksum of all sections before it.
@@ -137,8 +137,8 @@ func (l *loader) section(id byte, sum []byte) {
 		l.fail("snapshot header is missing or repeated")
 		return
 	}
-	if l.skipsCaches && (id == sectionCache || id == sectionCheckpoints) {
-		_, _ = io.Copy(io.Discard, &chunkReader{r: &l.sectionReader}) // l.err has the error
+	if l.options.skipsCaches && (id == sectionCache || id == sectionCheckpoints) {
+		l.skip()
 		return
 	}
 	switch id {
@@ -192,6 +192,11 @@ func (l *loader) caches() {
 		l.fail("saved caches refer to an unknown bot")
 		return
 	}
+	if decoded := l.options.decoded.of(l.point.Digest, b.Name); decoded != nil {
+		b.cache = decoded
+		l.skip()
+		return
+	}
 	stream := &chunkReader{r: &l.sectionReader}
 	in := bufio.NewReaderSize(stream, 64<<10)
 	read, err := cache.Read(in, b.cache.Policies())
@@ -203,6 +208,11 @@ func (l *loader) caches() {
 		l.fail("unexpected bytes after the snapshot's caches")
 	}
 	b.cache = read
+}
+
+// skip reads the rest of a section only for the checksum.
+func (l *loader) skip() {
+	_, _ = io.Copy(io.Discard, &chunkReader{r: &l.sectionReader}) // l.err has the error
 }
 
 // end reads the last section, compares its checksum with sum, and checks that nothing follows.

@@ -150,6 +150,30 @@ func TestPreviewHasAllButTheCaches(t *testing.T) {
 	}
 }
 
+func TestRestoreTakesOfferedCachesOnlyOfItsOwnState(t *testing.T) {
+	from := full(t)
+	snap := from.snapshot()
+	for _, isSame := range []bool{true, false} {
+		offered, _, err := ReadSnapshot(bytes.NewReader(snap))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !isSame {
+			offered.Generation++
+		}
+		r := setup(t)
+		r.OfferCaches(offered)
+		if err := r.Restore(bytes.NewReader(snap)); err != nil || r.state.Recompute() != from.state.Digest() {
+			t.Fatalf("another state was restored: %v", err)
+		}
+		for name, b := range r.state.bots {
+			if isTaken := b.cache == offered.bots[name].cache; isTaken != isSame {
+				t.Errorf("the cache of %s is the offered one: %t, want %t", name, isTaken, isSame)
+			}
+		}
+	}
+}
+
 func TestDamagedSnapshots(t *testing.T) {
 	from := full(t)
 	snap, whole := from.snapshot(), from.state.Digest()

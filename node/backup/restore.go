@@ -99,6 +99,8 @@ func (k *Keeper) restore(
 		return api.RestoreResult{}, err
 	}
 	defer func() { _ = p.file.Close() }()
+	withdraw := k.o.Machine.OfferCaches(b.State)
+	defer withdraw()
 	if err := k.install(ctx, p, term); err != nil {
 		return api.RestoreResult{}, err
 	}
