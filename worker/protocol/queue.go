@@ -29,7 +29,7 @@ func (d *delivery) joinsQueue(v *view, e *Event) bool {
 		return false
 	}
 	isLeftToSuccessor := d.takesNoMoreCommands(v) && d.settings.Replay != link.ReplayNone
-	if mayOpenForm(v, in) && d.copy.life.drain().hasTimeLeft() {
+	if drain := d.copy.life.drain(); mayOpenForm(v, in) && drain.hasTimeLeft() && !drain.isGivenUp {
 		isLeftToSuccessor = false
 	}
 	// Without an add-on the loading is only assumed.
