@@ -79,6 +79,13 @@ func (l *Limiter) MarkActive(ctx context.Context) {
 	l.removeSilent(c)
 }
 
+// Counts returns how many connections there are, and how many of them are silent.
+func (l *Limiter) Counts() (all, silent int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.all), l.silent.Len()
+}
+
 // removeSilent removes a connection from the silent list. The caller holds the lock.
 func (l *Limiter) removeSilent(c net.Conn) {
 	if e := l.elements[c]; e != nil {
