@@ -22,11 +22,10 @@ func TestOwnerCommitsWhatItReadOfALostSession(t *testing.T) {
 				b.want(b.read(12), "")
 				b.step(end(b))
 				b.now += time.Minute
-				b.want(b.step(Tick{}), "")
+				b.want(b.step(Tick{}), "Events(11..12)")
 				return b
 			}
 			b := begin()
-			b.want(b.answer(fsm.Result{Code: fsm.OK, C: 11}), "Events(11..12)")
 			b.want(b.step(Answered{ID: b.last().ID, Unknown: true}), "")
 			b.now += b.o.Timing.Retry
 			b.want(b.step(Tick{}), "Events(11..12)")

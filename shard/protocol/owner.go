@@ -88,6 +88,8 @@ type conn struct {
 	readyPending   bool   // READY was read and is not applied yet
 	catchUpAskedAt Time   // when the CatchUp in flight was requested, or 0
 	caughtUpTo     Time   // everything Discord sent up to this time has been read
+
+	lastInteraction int64 // the sequence number of the last interaction read
 }
 
 // Owner is a node's side of the protocol for one shard. It decides when to dial Discord, to RESUME or IDENTIFY, and to
@@ -127,7 +129,7 @@ type Owner struct {
 	bufDueAt         Time            // the earliest time at which an event of buf is to be proposed
 	quietAt          Time            // when the shard begins to count as quiet: see quietAfter
 	backlogFull      bool            // the backlog reached its bound and hasn't fallen to resumeBelow since
-	inflight         *proposal       // the proposal in flight
+	inflight         *proposal       // the newest proposal in flight
 	permitRelease    *proposal       // the ReleasePermit in flight
 	next             successor       // the session that is to replace the shard's
 	repair           *repair         // the repair by the session that has replaced it, or nil
@@ -176,8 +178,11 @@ type proposal struct {
 	lastSeq     int64 // last sequence, if cmd is an Events
 	retryAt     Time
 	awaitsRetry bool // to be retried at retryAt
-	// overtakes is set if cmd has replaced a shorter batch whose outcome wasn't known.
-	overtakes bool
+
+	// The rest is for an Events.
+	proposedAt Time
+	follows    bool        // it was proposed before the outcome of the previous events was known
+	earlier    []*proposal // the batches before it that are still in flight, oldest first
 }
 
 // permitRequest is the request for a permit with the number n.
@@ -239,7 +244,7 @@ func (o *Owner) decide(now Time) {
 	switch o.conn.phase {
 	case Idle:
 		o.decideIdle(now)
-		o.drainLostSession()
+		o.drainLostSession(now)
 	case Hello:
 		o.decideHello(now)
 	case Identifying, Resuming, Live:
@@ -248,7 +253,7 @@ func (o *Owner) decide(now Time) {
 			o.settle(now)
 			o.proposeRepair(now)
 			if now >= o.waitsUntil() && !o.repair.holdsEvents() {
-				o.proposeEvents(o.conn.sid, o.conn.epoch)
+				o.proposeEvents(now, o.conn.sid, o.conn.epoch)
 			}
 		}
 	}

@@ -22,6 +22,9 @@ func (o *Owner) Deadline(now Time) (Time, bool) {
 	if o.inflight == nil {
 		sooner(o.waitsUntil())
 	}
+	if at, may := o.followAt(now); may {
+		sooner(at)
+	}
 	if at := o.strandedAt(); at >= 0 {
 		sooner(at)
 	}

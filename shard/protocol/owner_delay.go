@@ -82,10 +82,10 @@ func (o *Owner) Collects(now Time) bool {
 
 // flushBeforeClose proposes the waiting events before a connection is given up. They would be lost if Discord refused
 // the RESUME.
-func (o *Owner) flushBeforeClose() {
+func (o *Owner) flushBeforeClose(now Time) {
 	if o.conn.phase == Live && !o.backlogFull && o.waitsUntil() > 0 {
 		Flush{}.step(o, 0)
-		o.proposeEvents(o.conn.sid, o.conn.epoch)
+		o.proposeEvents(now, o.conn.sid, o.conn.epoch)
 	}
 }
 

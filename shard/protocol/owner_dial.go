@@ -86,7 +86,7 @@ func (o *Owner) handleClose(now Time, in Closed) {
 	}
 	dialHasFailed := o.conn.phase == Dialing
 	o.recordDialFailure()
-	o.flushBeforeClose()
+	o.flushBeforeClose(now)
 	if o.conn.bound && now < o.conn.since+o.Timing.Fresh {
 		o.earlyLossAt = now
 	}

@@ -304,6 +304,9 @@ func (in EventRead) step(o *Owner, now Time) {
 		}
 	}
 	c.lastSeq = in.Event.S
+	if in.Event.Type == discord.EventInteractionCreate {
+		c.lastInteraction = in.Event.S
+	}
 	o.buf = append(o.buf, ev)
 	o.bufBytes += ev.size()
 	o.next.recordOld(now, o.Shard, &ev.Event)
@@ -314,7 +317,7 @@ func (in Invalidated) step(o *Owner, now Time) {
 	if in.Conn != c.id || c.phase == Idle {
 		return
 	}
-	o.flushBeforeClose()
+	o.flushBeforeClose(now)
 	o.emit(Drop{Conn: c.id})
 	// Events are lost until the next session begins, so it begins at once. The leader's permits space out the starts.
 	if hadSession := c.phase == Resuming || c.phase == Live; hadSession && !in.Resumable {
@@ -343,7 +346,7 @@ func (in ReconnectAsked) step(o *Owner, now Time) {
 	if in.Conn != o.conn.id || o.conn.phase == Idle {
 		return
 	}
-	o.flushBeforeClose()
+	o.flushBeforeClose(now)
 	least := o.recordInterruption(now)
 	if o.recordResumeFailure(now, false) {
 		o.emit(Drop{Conn: o.conn.id})
@@ -365,6 +368,7 @@ func (in Closed) step(o *Owner, now Time) {
 }
 
 func (in Answered) step(o *Owner, now Time) {
+	o.handleEarlierAnswer(in)
 	switch {
 	case o.permitRelease != nil && in.ID == o.permitRelease.id:
 		if in.Unknown {

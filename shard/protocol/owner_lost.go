@@ -6,7 +6,7 @@ import "github.com/botnode/botnode/fsm"
 // those, and then the command Lost, which takes the session out of the state. After that the shard identifies anew.
 // Meanwhile o.lostSID has the session's id.
 //
-// o.view is what the applied state says of the shard, and o.inflight the one proposal that is under way. o.next is the
+// o.view is what the applied state says of the shard, and o.inflight the newest proposal under way. o.next is the
 // successor, a second session that may have been started to replace this one. If it has all later events, it takes over
 // without a gap, through the command Succeed, and no Lost is needed.
 
@@ -40,14 +40,14 @@ func (o *Owner) sessionLost() {
 
 // drainLostSession proposes the remaining events of a session that Discord has ended, or discards them once they can't
 // be committed any more.
-func (o *Owner) drainLostSession() {
+func (o *Owner) drainLostSession(now Time) {
 	inFlight := o.inflight.events() != nil
 	if len(o.buf) == 0 && !inFlight {
 		return
 	}
 	// The events can be committed only while the state still has the session, and the shard has had no other owner.
 	if o.sessionEnded() && o.Mine() && o.view.Epoch == o.lostEpoch {
-		o.proposeEvents(o.lostSID, o.lostEpoch)
+		o.proposeEvents(now, o.lostSID, o.lostEpoch)
 		return
 	}
 	o.discard(len(o.buf))

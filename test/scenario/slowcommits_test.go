@@ -1,0 +1,125 @@
+//go:build unix
+
+package scenario
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/network/memnet"
+	"github.com/botnode/botnode/internal/testkit/simtest"
+	"github.com/botnode/botnode/internal/testkit/testbot"
+	"github.com/botnode/botnode/internal/testkit/testcluster"
+)
+
+// slowCommits is a healthy cluster whose commits are slow, and the commands that it gets.
+type slowCommits struct {
+	start           func(*testing.T) *cluster
+	roundTrip, sync time.Duration
+	perSecond       float64
+}
+
+func goBotOn(nodes, shards int, args ...string) func(*testing.T) *cluster {
+	return func(t *testing.T) *cluster {
+		t.Helper()
+		c := newCluster(t, testcluster.Options(shards))
+		c.Program.Bot = testbot.Tally
+		c.Env = append(c.Env, testbot.HasCommands+"=1")
+		if nodes == 1 {
+			c.Start("joe", append(args, "--bootstrap")...)
+			c.WaitReady()
+		} else {
+			c.Three(args...)
+		}
+		return c
+	}
+}
+
+func workerAtTheLeader(t *testing.T) *cluster {
+	t.Helper()
+	return clusterWithHome(t, replyingBot)
+}
+
+// workerAtAFollower needs the most round trips for a command.
+func workerAtAFollower(t *testing.T) *cluster {
+	t.Helper()
+	c := clusterWithWorker(t, replyingBot, nil)
+	for _, id := range c.IDs() {
+		if id != c.Bot().Worker.Node && id != c.OwnerOf(0) && id != c.Leader() {
+			c.OK("joe", "leader", "transfer", "--to", id)
+			break
+		}
+	}
+	return c
+}
+
+// slowDown puts all nodes apart, and delays their syncs.
+func (c *cluster) slowDown(roundTrip, sync time.Duration) {
+	c.T.Helper()
+	c.Break(c.IDs(), c.IDs(), memnet.Link{Delay: roundTrip / 2})
+	for _, id := range c.IDs() {
+		c.SlowDisk(id, sync)
+	}
+}
+
+// sendCommands has users run commands for some time, and returns what has become of them.
+func (c *cluster) sendCommands(perSecond float64, d time.Duration) sim.InteractionSummary {
+	c.T.Helper()
+	begun := time.Now()
+	c.Must(c.Sim.RunLoad(c.T.Context(), commandLoad(0, perSecond, d)))
+	c.idleFor(3 * time.Second)
+	return c.Sim.Ledger().SummarySince(begun).Interactions
+}
+
+// commandLoad is a load of commands in one guild, or in all if that is 0.
+func commandLoad(guild sim.ID, perSecond float64, d time.Duration) sim.Load {
+	command := &sim.Interact{
+		Guild: guild, Name: testbot.QuickCommand, Options: []map[string]any{{"name": "n", "type": 4, "value": 0}},
+	}
+	return sim.Load{Kind: "interaction", Rate: perSecond, Seconds: d.Seconds(), Interact: command}
+}
+
+func (s slowCommits) failsNoCommand(t *testing.T) {
+	c := s.start(t)
+	c.slowDown(s.roundTrip, s.sync)
+	got := c.sendCommands(s.perSecond, 15*time.Second)
+	t.Logf("FIGURE %d of %d commands in time; first answers: p50 %.0f ms, max %.0f ms",
+		got.Acked, got.Sent, got.P50MS, got.MaxMS)
+	if got.Sent == 0 || got.Acked < got.Sent {
+		t.Errorf("%d of %d commands were answered in time", got.Acked, got.Sent)
+	}
+}
+
+func TestSlowCommitsFailNoCommand(t *testing.T) {
+	t.Parallel()
+	const ms = time.Millisecond
+	for name, s := range map[string]slowCommits{
+		"a worker on distant nodes":    {workerAtAFollower, 120 * ms, 0, 30},
+		"a Go bot on distant nodes":    {goBotOn(3, 3), 100 * ms, 0, 45},
+		"a lone node with a slow disk": {goBotOn(1, 1), 0, 150 * ms, 5},
+		"the same with rules 12":       {goBotOn(1, 1, "--hold-rules", "12"), 0, 150 * ms, 5},
+	} {
+		simtest.Sub(t, name, s.failsNoCommand)
+	}
+}
+
+// These are the corners of what docs/sizing.md allows. The virtual clock gives the nodes all the CPU that they need.
+func TestCornersOfTheRangeFailNoCommand(t *testing.T) {
+	if testing.Short() {
+		t.Skip("long form")
+	}
+	t.Parallel()
+	const ms = time.Millisecond
+	for name, start := range map[string]func(*testing.T) *cluster{
+		"go1": goBotOn(3, 1), "go3": goBotOn(3, 3), "leader": workerAtTheLeader, "follower": workerAtAFollower,
+	} {
+		for _, corner := range [][2]time.Duration{{120 * ms, 0}, {0, 190 * ms}, {120 * ms, 190 * ms}} {
+			for _, perSecond := range []float64{5, 50, 500} {
+				s := slowCommits{start, corner[0], corner[1], perSecond}
+				simtest.Sub(t, fmt.Sprintf("%s/%v,%v/%v", name, s.roundTrip, s.sync, perSecond), s.failsNoCommand)
+			}
+		}
+	}
+}
