@@ -44,6 +44,9 @@ func (r *Raft) HandleElection(from string, req []byte) ([]byte, error) {
 	if len(req) > 0 && req[0] == historyQuery {
 		return r.commits.answer(req[1:])
 	}
+	if len(req) > 0 && req[0] == slowVoteNotice {
+		return nil, r.noteSlowVote(req[1:])
+	}
 	rep, err := decodeReport(req)
 	if err != nil {
 		return nil, err
@@ -270,6 +273,7 @@ func (e *elector) noteLeaderLost(leader Leader) {
 	drained := e.r.wire.layer.drained(leader.ID)
 	died := e.leaderDied(leader)
 	e.r.wg.Go(func() {
+		e.r.announceSlowVote(at) // before the report, on which a candidate acts
 		select {
 		case <-drained:
 		case <-time.After(drainMost):

@@ -41,6 +41,7 @@ type Raft struct {
 	tenure sync.RWMutex
 	// reloading is held while raft's settings are changed.
 	reloading sync.Mutex
+	slowVotes slowVotes
 
 	// ctx ends when Close begins. wg counts this node's goroutines; rounds counts those that verify the leadership.
 	// Once shut is set, spawn starts no more goroutines; gate guards shut.

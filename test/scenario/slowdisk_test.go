@@ -3,6 +3,7 @@
 package scenario
 
 import (
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -249,8 +250,7 @@ func TestNodeThatIsNotNeededEndsIfItsDiskHangs(t *testing.T) {
 	}
 }
 
-// The election needs the vote of the node with the slow disk, which takes it four syncs. Two elections time out
-// before the candidate knows that.
+// The election needs the vote of the node with the slow disk, which takes it four syncs.
 func TestLeaderIsReplacedWithTheVoteOfASlowDisk(t *testing.T) {
 	t.Parallel()
 	for _, delay := range slices.Concat(slowSyncs, []time.Duration{time.Second}) {
@@ -260,18 +260,50 @@ func TestLeaderIsReplacedWithTheVoteOfASlowDisk(t *testing.T) {
 			slow := c.Other(leader)
 			c.SlowDisk(slow, delay)
 			c.runCommands(50)
+			before := c.Status().Term
 			c.Kill9(leader)
 			killed := time.Now()
 			c.WaitAll("another leader", func(st api.Status) error {
 				return wait.That(st.Leader != nil && st.Leader.ID != leader && !st.Stale, "%v", st.Problems)
 			})
 			t.Logf("FIGURE %s leads after %v; the disk of %s is slow", c.Leader(), time.Since(killed), slow)
-			c.AtMost("the election", time.Since(killed), 24*delay)
-			term := c.Status().Term
+			c.AtMost("the election", time.Since(killed), 12*delay)
 			c.idleFor(time.Minute)
-			if now := c.Status().Term; now != term {
-				t.Errorf("%d further elections", now-term)
+			if now := c.Status().Term; now != before+1 {
+				t.Errorf("%d elections", now-before)
 			}
+		})
+	}
+}
+
+// Under load, the node with the slow disk is in the middle of a write when its leader dies.
+func TestBotIsSoonBackWithTheVoteOfASlowDisk(t *testing.T) {
+	t.Parallel()
+	for i := range 2 {
+		simtest.Sub(t, fmt.Sprint("follower ", i), func(t *testing.T) {
+			c := clusterWithCommands(t)
+			leader := c.Leader()
+			followers := slices.DeleteFunc(c.IDs(), func(id string) bool { return id == leader })
+			c.SlowDisk(followers[i], 500*time.Millisecond)
+			load := c.Sim.StartLoad(commandLoad(0, 10, time.Minute))
+			c.idleFor(10 * time.Second)
+			term := c.Status().Term
+			c.Kill9(leader)
+			killed := time.Now()
+			c.idleFor(20 * time.Second)
+			c.Must(load.Stop())
+			silence := 20 * time.Second
+			for _, x := range c.Sim.Ledger().Interactions() {
+				if x.Acked && x.At.After(killed) {
+					silence = min(silence, x.Answered.Sub(killed))
+				}
+			}
+			elections := c.Status().Term - term
+			t.Logf("FIGURE %d elections, and the first command is answered after %v", elections, silence)
+			if elections != 1 {
+				t.Errorf("%d elections", elections)
+			}
+			c.AtMost("the silence", silence, 5*time.Second)
 		})
 	}
 }
