@@ -31,6 +31,7 @@ func (n *Node) openReports() {
 			Started: n.started, ClusterID: n.ClusterID, State: n.Replica,
 			Identity: n.identity, Raft: r, Manager: n.manager, Bots: n.bots, Backups: n.backups, Peers: n.peers,
 			CatchingUp: n.member.CatchingUp, Problems: &n.problems, Waiting: &n.waiting,
+			Expired: n.recorder.Expired, LastCommitTook: n.proposer.LastCommitTook,
 			ClusterName: n.o.ClusterName,
 			StoodDown:   n.stoodDownFolders, AlertFlags: status.AlertFlags(n.o.ID, n.o.Alerts.URL, n.o.Alerts.Text),
 		},

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -30,7 +31,7 @@ type Options struct {
 	MaxCommandBytes int
 	// MaxBatchBytes bounds a batch (default 256 KiB). A larger command goes alone; none is split.
 	MaxBatchBytes int
-	// MaxInFlight is how many batches may be in flight (default 4).
+	// MaxInFlight is how many batches may be in flight while commits are quick (default 4).
 	MaxInFlight int
 	// QueueBytes bounds the commands that wait to be sent (default 8 MiB).
 	QueueBytes int
@@ -50,13 +51,15 @@ type Options struct {
 
 // Proposer batches this node's commands into entries and sends them to the current leader.
 //
-// While batches are in flight, the next one fills; otherwise a command is sent at once. There is no timer. Commands are
-// applied in the order of Submit until an error occurs. After an error, a command may be applied without its
-// predecessor, so each command must check the state that it needs.
+// While batches are in flight, the next one fills; otherwise a command is sent at once. Commands are applied in the
+// order of Submit until an error occurs. After an error, a command may be applied without its predecessor, so each
+// command must check the state that it needs.
 type Proposer struct {
 	o       Options
 	session uint64
 	leaders leaderWatch
+	// commitTook is the time.Duration that LastCommitTook returns.
+	commitTook atomic.Int64
 
 	mu      sync.Mutex
 	queue   []command
@@ -134,6 +137,9 @@ func (p *Proposer) Close() error {
 	<-p.deliver.ended
 	return nil
 }
+
+// LastCommitTook returns how long the last committed batch has taken since its first command was submitted.
+func (p *Proposer) LastCommitTook() time.Duration { return time.Duration(p.commitTook.Load()) }
 
 func (p *Proposer) isClosed() bool {
 	p.mu.Lock()

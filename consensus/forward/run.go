@@ -27,6 +27,7 @@ type flight struct {
 	position position
 	count    int
 	bytes    int
+	sentAt   time.Time // of the newest batch
 	broken   bool
 	ctx      context.Context
 	cancel   context.CancelFunc
@@ -38,7 +39,8 @@ type flight struct {
 func (p *Proposer) run() {
 	defer close(p.stopped)
 	states := p.o.Raft.Leadership()
-	f := &flight{position: position{session: p.session}, back: make(chan *batch, p.o.MaxInFlight), cancel: func() {}}
+	f := &flight{position: position{session: p.session}, cancel: func() {}}
+	f.back = make(chan *batch, p.o.MaxInFlight+maxExtra)
 	hold := time.NewTimer(time.Hour)
 	defer hold.Stop()
 	for {
@@ -55,18 +57,22 @@ func (p *Proposer) run() {
 			p.finish(f)
 			return
 		}
-		if oldest := p.pump(f); !oldest.IsZero() {
-			hold.Reset(time.Until(oldest.Add(p.o.HoldTimeout)) + time.Millisecond)
+		if again := p.pump(f); !again.IsZero() {
+			hold.Reset(time.Until(again))
 		}
 	}
 }
 
-// pump sends as many batches as it can. If no leader is known, it fails the commands that have waited too long, and
-// returns the time at which the oldest remaining one was queued.
-func (p *Proposer) pump(f *flight) (oldest time.Time) {
+// pump sends as many batches as it can. If no leader is known, it fails the commands that have waited too long. It
+// returns when it has to be called again even if nothing happens, or the zero time.
+func (p *Proposer) pump(f *flight) (again time.Time) {
 	leader, _ := p.leaders.current(p.o.Raft)
 	if !leader.Known {
-		return p.failQueue(consensus.ErrNoLeader, time.Now().Add(-p.o.HoldTimeout))
+		oldest := p.failQueue(consensus.ErrNoLeader, time.Now().Add(-p.o.HoldTimeout))
+		if oldest.IsZero() {
+			return time.Time{}
+		}
+		return oldest.Add(p.o.HoldTimeout + time.Millisecond)
 	}
 	if leader.ID != f.leader.ID || leader.Term != f.leader.Term {
 		f.leave()
@@ -77,7 +83,10 @@ func (p *Proposer) pump(f *flight) (oldest time.Time) {
 		}
 		f.begin(leader)
 	}
-	for f.count < p.o.MaxInFlight {
+	for f.count < p.o.MaxInFlight || p.hasRoomForExtra(f) {
+		if extraAt := f.sentAt.Add(extraAfter); f.count >= p.o.MaxInFlight && time.Now().Before(extraAt) {
+			return extraAt
+		}
 		cmds := p.takeBatch()
 		if len(cmds) == 0 {
 			break
@@ -85,6 +94,19 @@ func (p *Proposer) pump(f *flight) (oldest time.Time) {
 		p.send(f, cmds)
 	}
 	return time.Time{}
+}
+
+// While commits are slow, the usual number of batches in flight would carry too little, and each command would wait for
+// a whole commit before its own. So an extra batch is sent whenever the newest has been in flight for extraAfter.
+const (
+	extraAfter = 100 * time.Millisecond
+	maxExtra   = 12
+)
+
+// hasRoomForExtra reports whether a batch may be sent beyond Options.MaxInFlight. The bytes in flight stay within what
+// that many batches may have, since a slow line may be the reason why the commits are slow.
+func (p *Proposer) hasRoomForExtra(f *flight) bool {
+	return f.count < p.o.MaxInFlight+maxExtra && f.bytes <= (p.o.MaxInFlight-1)*p.o.MaxBatchBytes
 }
 
 // leave ends a stream: the batches in flight return now, with an unknown outcome.
@@ -128,6 +150,7 @@ func (p *Proposer) send(f *flight, cmds []command) {
 	}
 	b.size = len(entry)
 	f.count++
+	f.sentAt = time.Now()
 	f.bytes += b.size
 	limit := p.o.CallTimeout + time.Duration(f.bytes)*time.Second/slowestLine
 	at := f.position
@@ -183,6 +206,7 @@ func (p *Proposer) completeBatch(f *flight, b *batch) {
 	f.bytes -= b.size
 	var parts [][]byte
 	if b.err == nil {
+		p.commitTook.Store(int64(time.Since(b.cmds[0].at)))
 		parts, b.err = p.split(b)
 	} else {
 		f.broken = true

@@ -37,6 +37,10 @@ type Local struct {
 	CatchingUp func() bool
 	Problems   *Problems
 	Waiting    *WaitingCounters
+	// Expired returns status.Report.Expired.
+	Expired func() map[string]int
+	// LastCommitTook returns how long this node's last commit has taken.
+	LastCommitTook func() time.Duration
 	// StoodDown lists the folders of clusters that this node has given up.
 	StoodDown func() []api.StoodDownFolder
 	// ClusterName is this node's name for its cluster; may be "".
@@ -117,6 +121,9 @@ func (l *Local) Report() status.Report {
 		Backup:      l.Backups.Report(),
 		Disk:        l.space(),
 		SlowWriteMS: l.Raft.Disk().SlowWrite().Milliseconds(),
+		WriteMS:     l.Raft.Disk().Took.Milliseconds(),
+		CommitMS:    l.LastCommitTook().Milliseconds(),
+		Expired:     l.Expired(),
 		Problems:    l.Problems.list(),
 		Waiting:     l.Waiting.count(),
 		Followers:   l.followers(),

@@ -19,6 +19,7 @@ const (
 type botCounters struct {
 	totals                   Totals
 	events, answers, failure secondRing
+	expired                  secondRing // interactions that the node came to too late
 	handlers                 map[string]*handlerStats
 	worker                   *workerWatch // nil before the first call of WatchWorker
 }
@@ -141,6 +142,9 @@ func (r *Recorder) Count(name string, now Totals) {
 // RunEnded implements shard.Observer: it counts a run of a handler. name is the bot's name, and handled that of the
 // handler or command.
 func (r *Recorder) RunEnded(name, handled, result string, age time.Duration) {
+	if result == shard.ResultLate {
+		r.countExpired(name)
+	}
 	failed := result != shard.ResultOK
 	if failed && result != shard.ResultFailed && result != shard.ResultPanicked && result != shard.ResultTimedOut {
 		return // the run will be run again, or what stopped it is no fault of the bot's

@@ -35,6 +35,11 @@ type Report struct {
 	Stopping bool `json:"stopping,omitempty"`
 	// SlowWriteMS is how long a write to the node's log takes, while its disk is slow or hangs.
 	SlowWriteMS int64 `json:"slow_write_ms,omitempty"`
+	// WriteMS and CommitMS are how long the node's last write to its log and its last commit have taken.
+	WriteMS  int64 `json:"write_ms,omitempty"`
+	CommitMS int64 `json:"commit_ms,omitempty"`
+	// Expired counts by bot the interactions of the last minute that the node came to too late, while that goes on.
+	Expired map[string]int `json:"expired,omitempty"`
 	// ClusterName is the node's --cluster-name.
 	ClusterName string `json:"cluster_name,omitempty"`
 	// Bots names the bots in the node's settings.

@@ -214,6 +214,7 @@ func (f *finder) bot(b *api.Bot) {
 	}
 	f.timers(b)
 	f.waitingUsers(b)
+	f.expiredCommands(b)
 	if b.OldestMS > 60_000 && b.Unacked > 0 {
 		f.add("handlers_lag",
 			"failures are logged with code=handler_failed; `botnode status --watch` shows whether the backlog shrinks",

@@ -1,6 +1,8 @@
 package status
 
 import (
+	"slices"
+
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/diagnostics/story"
@@ -10,6 +12,9 @@ import (
 // Record implements story.Recorder. It counts the runs of workers, as RunEnded does those of Go handlers.
 func (r *Recorder) Record(record *story.Record) {
 	e := &record.Event
+	if record.Arrival != nil && slices.ContainsFunc(record.Arrival.Skipped, isTooOldForWorker) {
+		r.countExpired(e.Bot)
+	}
 	for i := range record.Runs {
 		run := &record.Runs[i]
 		if result, counts := workerResult(e, run); counts {
@@ -39,4 +44,9 @@ func workerResult(e *story.Event, run *story.Run) (result string, counts bool) {
 		return shard.ResultOK, e.Type == discord.EventInteractionCreate || len(run.Requests) > 0
 	}
 	return "", false
+}
+
+// isTooOldForWorker reports whether an interaction has expired although the worker was up.
+func isTooOldForWorker(skip story.Skip) bool {
+	return skip.Reason == story.TooOld && skip.Handler == fsm.ConsumerHandler+fsm.WorkerConsumer
 }

@@ -123,3 +123,21 @@ func TestCornersOfTheRangeFailNoCommand(t *testing.T) {
 		}
 	}
 }
+
+func TestStatusCountsExpiredCommands(t *testing.T) {
+	t.Parallel()
+	for name, start := range map[string]func(*testing.T) *cluster{
+		"a Go bot": goBotOn(1, 1), "a worker": workerAtTheLeader,
+	} {
+		simtest.Sub(t, name, func(t *testing.T) {
+			c := start(t)
+			c.slowDown(0, 2*time.Second)
+			c.sendCommands(5, 20*time.Second)
+			c.statusMatches("joe", `is behind, and \d+ commands of bot default expired there in the last minute: `+
+				`a commit takes .*s, and a write to the disk of node \w+ 2s`)
+			c.slowDown(0, 0)
+			c.idleFor(20 * time.Second)
+			c.lacks(c.OK("joe", "status"), "expired")
+		})
+	}
+}

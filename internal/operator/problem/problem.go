@@ -29,6 +29,7 @@ var Kinds = map[string]Kind{
 	"caches_differ":           Advisory,
 	"catching_up":             Fault,
 	"clock_wrong":             Fault,
+	"commands_expire":         Fault,
 	"commands_not_registered": Fault,
 	"commands_wait":           Advisory,
 	"config_differs":          Advisory,
