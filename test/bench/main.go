@@ -30,7 +30,7 @@ func main() { os.Exit(run()) }
 // goalParts make the tables of goals, and otherParts are the rest of what can be measured.
 var (
 	goalParts = "ordinary,handlers,slow,slow-disk,silence,kill,restart,worker-stops,worker-cpu,worker-failover," +
-		"one-key,own-keys,long-reads,restore,own-cpu," + testParts()
+		"one-key,own-keys,sweep,flood,long-reads,restore,own-cpu," + testParts()
 	otherParts = "rates,scale,renewal,cycles,firehose,kv,timers,memory,sizes,arrival,cache,snapshot,proxy"
 )
 
@@ -100,6 +100,7 @@ type part struct {
 type results struct {
 	goals   goals
 	keys    keyGoals
+	sweep   sweep
 	workers workerGoals
 	tests   testGoals
 	table   table
@@ -124,6 +125,8 @@ func (o options) parts(ctx context.Context, r *results) []part {
 		{"long-reads", func() error { return g.longReads(ctx) }},
 		{"restore", func() error { return g.restore(ctx) }},
 		{"own-cpu", func() error { return g.ownCPU(ctx, o.span) }},
+		{"sweep", func() error { return r.sweep.measure(ctx, 2*o.span) }},
+		{"flood", func() error { return g.flood(ctx, 10*o.span) }},
 		{"rates", func() error { return rates(ctx, o.sides, o.traffic, o.span) }},
 		{"scale", func() error { return scale(ctx, t, o.sides, o.traffic[0], o.span) }},
 		{"renewal", func() error { return renewal(ctx, t, o.sides, o.traffic[0], o.span) }},
@@ -178,6 +181,7 @@ func run() (code int) {
 	}
 	r.goals.print(os.Stdout)
 	r.keys.print(os.Stdout)
+	r.sweep.print(os.Stdout)
 	r.workers.print(os.Stdout)
 	r.tests.print(os.Stdout)
 	r.table.print(os.Stdout)

@@ -118,12 +118,7 @@ func newCountingCluster(ctx context.Context, binary string, shards int) (*cluste
 	p := benchBot(0, "counters")
 	p.bin = binary
 	p.apart = true
-	world := sim.Options{
-		Guilds: 60, Shards: shards, MaxConcurrency: shards, GlobalLimit: -1, NoRouteLimits: true, KeepSent: 1,
-	}
-	world.KeepShown = true
-	world.NoEcho = true // so that all events are commands
-	c, err := newCluster(ctx, p, world)
+	c, err := newCluster(ctx, p, commandWorld(shards))
 	if err != nil {
 		return nil, err
 	}

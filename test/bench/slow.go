@@ -22,7 +22,7 @@ const (
 func (g *goals) slow(ctx context.Context, d time.Duration) error {
 	p := benchBot(0, "")
 	var err error
-	if p.wrapper, err = delaySyncs(); err != nil {
+	if p.wrapper, err = delaySyncs(slowSync); err != nil {
 		return err
 	}
 	p.apart = true
@@ -60,13 +60,13 @@ func (g *goals) slow(ctx context.Context, d time.Duration) error {
 
 // delaySyncs returns a command that runs a program with slow syncs. The program keeps the process's id (-D), and the
 // kernel stops it for no other call (--seccomp-bpf).
-func delaySyncs() ([]string, error) {
+func delaySyncs(delay time.Duration) ([]string, error) {
 	strace, err := exec.LookPath("strace")
 	if err != nil {
 		return nil, fmt.Errorf("strace is %w", errMissing)
 	}
 	return []string{
 		strace, "-D", "-f", "--seccomp-bpf", "-o", "/dev/null", "-e", "trace=fsync,fdatasync",
-		"-e", fmt.Sprint("inject=fsync,fdatasync:delay_exit=", slowSync.Microseconds()),
+		"-e", fmt.Sprint("inject=fsync,fdatasync:delay_exit=", delay.Microseconds()),
 	}, nil
 }
