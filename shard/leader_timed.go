@@ -18,11 +18,7 @@ func (l *leaderLoop) planTimedWork(wall time.Time, sure bool) (dueSoon bool) {
 	l.m.o.Machine.View(func(_ uint64, s *fsm.State) {
 		for _, name := range s.BotNames() {
 			b := s.Bot(name)
-			if at, ok := b.NextExpiry(); ok && at <= wall.UnixMilli() {
-				// One command removes only some of many keys, so each step needs its own name.
-				step := fmt.Sprintf("expire %s %d %d", name, at, b.KVLen())
-				l.leader.Propose(l.m.now(), s, step, &fsm.Expire{Bot: name, Now: wall.UnixMilli()})
-			}
+			l.leader.Expire(l.m.now(), wall, s, b)
 			if at, ok := b.NextClientExpiry(); ok && at <= wall.UnixMilli() {
 				step := fmt.Sprintf("expire clients %s %d", name, at)
 				l.leader.Propose(l.m.now(), s, step, &fsm.ExpireClients{Bot: name, Now: wall.UnixMilli()})

@@ -17,8 +17,31 @@ func (l *Leader) Fire(now Time, wall time.Time, s *fsm.State, b *fsm.Bot) {
 		}
 		// One command fires only some of many timers, so each step needs its own key.
 		step := fmt.Sprintf("fire %s/%s %d %d", b.Name, function, next.Due, next.Waiting)
+		if next.Waiting > fsm.MaxFire {
+			step = repeatedWhileSlow(now, step)
+		}
 		l.propose(now, s, step, &fsm.Fire{Bot: b.Name, Function: function, Now: wall.UnixMilli()})
 	}
+}
+
+// Expire removes the keys whose time is over.
+func (l *Leader) Expire(now Time, wall time.Time, s *fsm.State, b *fsm.Bot) {
+	at, ok := b.NextExpiry()
+	if !ok || at > wall.UnixMilli() {
+		return
+	}
+	// One command removes only some of many keys, so each step needs its own key.
+	step := fmt.Sprintf("expire %s %d %d", b.Name, at, b.KVLen())
+	if b.KVLen() > fsm.MaxExpire {
+		step = repeatedWhileSlow(now, step)
+	}
+	l.propose(now, s, step, &fsm.Expire{Bot: b.Name, Now: wall.UnixMilli()})
+}
+
+// repeatedWhileSlow returns the key of a step that is proposed again every slowCommit until it is applied. Each of its
+// commands works off a fixed part of a queue, so one for each slow commit would fall ever further behind.
+func repeatedWhileSlow(now Time, step string) string {
+	return fmt.Sprintf("%s %d", step, now/slowCommit)
 }
 
 // planLocks frees the locks of silent processes. A dead process loses its locks with its Down.

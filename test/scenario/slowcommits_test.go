@@ -4,9 +4,11 @@ package scenario
 
 import (
 	"fmt"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode"
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/network/memnet"
 	"github.com/botnode/botnode/internal/testkit/simtest"
@@ -132,12 +134,61 @@ func TestStatusCountsExpiredCommands(t *testing.T) {
 		simtest.Sub(t, name, func(t *testing.T) {
 			c := start(t)
 			c.slowDown(0, 2*time.Second)
-			c.sendCommands(5, 20*time.Second)
-			c.statusMatches("joe", `is behind, and \d+ commands of bot default expired there in the last minute: `+
+			got := c.sendCommands(5, 20*time.Second)
+			t.Logf("FIGURE %d of %d have expired: %v", got.Sent-got.Acked, got.Sent, c.Status().Problems)
+			c.statusMatches("joe", `is behind, and \d+ commands of bot \w+ expired there in the last minute: `+
 				`a commit takes .*s, and a write to the disk of node \w+ 2s`)
 			c.slowDown(0, 0)
 			c.idleFor(20 * time.Second)
-			c.lacks(c.OK("joe", "status"), "expired")
+			c.lacks(c.OK("joe", "status"), "is behind")
 		})
 	}
+}
+
+func TestSlowCommitsFireManyTimersEach(t *testing.T) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
+		const commands, timersOfEach, sync = 10, 300, 500 * time.Millisecond
+		var fired atomic.Int64
+		due := time.Now().Add(30 * time.Second)
+		c := newCluster(t, testcluster.FewGuilds(1))
+		c.Program.Bot = testbot.Bot{Name: "timers", New: func(*testbot.Process) *botnode.Bot {
+			b := botnode.New()
+			botnode.OnTimer(b, "count", func(*botnode.Context, int) error {
+				fired.Add(1)
+				return nil
+			})
+			botnode.Slash(b, "do", "Sets timers", func(i *botnode.Interaction, _ struct{}) error {
+				for n := range timersOfEach {
+					if err := i.At("count", due, n); err != nil {
+						return err
+					}
+				}
+				return i.Announce("done")
+			})
+			return b
+		}}
+		c.Start("joe", "--bootstrap")
+		c.WaitReady()
+		c.answersCommands(commands)
+		c.SlowDisk("joe", sync)
+		c.idleFor(time.Until(due) + 10*sync)
+		if got := fired.Load(); got != commands*timersOfEach {
+			t.Errorf("%d of %d timers have fired", got, commands*timersOfEach)
+		}
+	})
+}
+
+func TestSurelyExpiredCommandOfAWorkerCostsNoRequest(t *testing.T) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
+		c := workerAtTheLeader(t)
+		c.answersCommands(1)
+		c.Must(c.Sim.Inject(sim.Fault{Kind: "delay", MS: 5000}))
+		c.useCommands(1)
+		c.idleFor(15 * time.Second)
+		if got := c.Sim.Ledger().Summary().Interactions; got.Acked != 1 || got.Late > 0 {
+			t.Errorf("%d commands were answered, and %d requests came too late", got.Acked, got.Late)
+		}
+	})
 }

@@ -89,6 +89,9 @@ func (d *delivery) isAllowed(v *view, pos uint64, isBacklog bool) bool {
 		window := uint64(PageSize)
 		if isBacklog {
 			window = a.nextWindow(d.now())
+		} else if a.commitTook > usualCommit {
+			// More than a page may come during a slow commit. As many as wait now will come during the next one.
+			window = min(max(window, 2*(v.bot.LastPos+1-pos)), maxOpen)
 		}
 		if owner.delivery.needsLargeAllowance(max(a.commitTook, d.host.commitTimer.estimate(d.now()))) {
 			window = max(window, PageSize)

@@ -125,6 +125,24 @@ func TestSlowCommitsBuildNoBacklog(t *testing.T) {
 	}
 }
 
+func TestSlowCommitsCarryMoreThanAPageEach(t *testing.T) {
+	const ticks, perTick, apart = 100, 50, 100 * time.Millisecond
+	p := newOutage(runsOnce).login(link.Message{}, 0)
+	p.tick = 10 * time.Millisecond
+	p.pass(time.Second)
+	p.commitTakes = time.Second
+	for range ticks {
+		for range perTick {
+			p.say()
+		}
+		p.pass(apart)
+	}
+	p.pass(3 * p.commitTakes)
+	if len(p.began) != ticks*perTick {
+		t.Errorf("%d events have begun", len(p.began))
+	}
+}
+
 // loginToSlowBacklog returns a program that has 100 slow events to replay, and whose node's commits take a second.
 func loginToSlowBacklog() *program {
 	r := newOutage(runsOnce)
