@@ -67,6 +67,9 @@ func (c *Context) checkDeadlineBeforeRun(h *handler) error {
 	if hasWaitedTooLong && !c.isRerunWithValidToken() {
 		return errExpired // the id's time agrees, so Discord needn't be asked, and a backlog is dropped quickly
 	}
+	if !c.repeat && c.rt.distance().IsSurelyClosed(c.idAndTime()) {
+		return errExpired // it has waited at Discord, or in the socket of a node that is behind
+	}
 	if c.rt.distance().IsProbablyOpen(c.idAndTime()) && c.hasOpenedModal() {
 		return nil // a deferral would cost the user the command, so less proof is needed
 	}

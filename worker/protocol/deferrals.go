@@ -348,6 +348,9 @@ func (d deferrer) deferralIsDue(in *Interaction, age, limit, least time.Duration
 	if !d.host.due(d.now() + after - age) {
 		return false
 	}
+	if d.list.distance.IsSurelyClosed(in.ID, time.UnixMilli(d.host.at.Wall)) { // as when Discord has replayed it
+		return false
+	}
 	_, hasGoHandler := d.bot.Entry(in.shard, in.Pos)
 	return !hasGoHandler // handlers in Go defer by themselves
 }

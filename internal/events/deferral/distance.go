@@ -82,6 +82,11 @@ func (d Distance) UntilClosed(id discord.Snowflake, at time.Time) time.Duration 
 	return AnswerWindow - max(leastAge, 0)
 }
 
+// IsSurelyClosed reports whether Discord accepts no first answer any more, however wrong the node's clock is.
+func (d Distance) IsSurelyClosed(id discord.Snowflake, at time.Time) bool {
+	return d.UntilClosed(id, at) <= 0
+}
+
 // Wait returns how long to wait before deferring the interaction with this id, counted from read, the time at which the
 // node has read it. The deferral is due at the age limit, or earlier if it would otherwise reach Discord too late. The
 // result may be negative.

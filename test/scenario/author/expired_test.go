@@ -148,6 +148,20 @@ func TestALateInteractionIsPaidOnlyIfItIsAnswered(t *testing.T) {
 	}
 }
 
+func TestASurelyExpiredInteractionCostsNoRequest(t *testing.T) {
+	for _, lead := range clockLeads {
+		simtest.Sub(t, fmt.Sprint("Discord's clock leads by ", lead), func(t *testing.T) {
+			c := start(t, payBot(atOnce), setup{discord: sim.Options{ClockLead: lead}})
+			c.payLate(5000)
+			c.pass(10 * time.Second)
+			c.wantPaid(0)
+			if late := c.sim.Ledger().Summary().Interactions.Late; late > 0 {
+				t.Errorf("%d requests for the expired interaction", late)
+			}
+		})
+	}
+}
+
 func TestAQuickFailoverSkipsNoInteraction(t *testing.T) {
 	for _, lead := range clockLeads[:3] {
 		simtest.Sub(t, fmt.Sprint("Discord's clock leads by ", lead), func(t *testing.T) {
