@@ -55,7 +55,7 @@ type dispatcher struct {
 	rebuiltAtIndex uint64        // the log index at which the lanes were last rebuilt
 	queue          runQueue
 	acks           ackBatch
-	timers         *mailbox[*execution] // see startTimers
+	timers, crowds *mailbox[*execution] // see startPaced
 	wg             sync.WaitGroup
 	idle           idleExecutors
 	finishing      atomic.Bool  // see FinishRuns
@@ -73,7 +73,7 @@ func newDispatcher(m *Manager) *dispatcher {
 	d := &dispatcher{
 		m: m, mail: newMailbox[dispatchInput](), lanes: protocol.NewLanes(m.o.Self),
 		running: make(map[*protocol.Run]*execution), grace: handlerGrace,
-		timers: newMailbox[*execution](),
+		timers: newMailbox[*execution](), crowds: newMailbox[*execution](),
 	}
 	d.queue.wakeExecutor = func() { d.execute(nil) }
 	d.queue.wakeLoop = func() {
@@ -117,7 +117,8 @@ func (m *Manager) Handling() (left, running int) {
 
 // run is the dispatcher's loop. It returns when the manager stops.
 func (d *dispatcher) run() {
-	d.wg.Go(d.startTimers)
+	d.wg.Go(func() { d.startPaced(d.timers, timersAtOnce) })
+	d.wg.Go(func() { d.startPaced(d.crowds, 1) })
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	for {

@@ -8,12 +8,12 @@ import (
 	"github.com/botnode/botnode/shard/protocol"
 )
 
-// startAtOnce is how many runs of timers begin before startTimers yields the processor to other goroutines.
-const startAtOnce = 8
+// timersAtOnce is how many runs of timers begin before other goroutines get the processor.
+const timersAtOnce = 8
 
-// start finds executors, the goroutines that execute runs. The run of an interaction gets an executor of its own at
-// once. So does the run of a timer, except that a timer for which no person waits first goes to startTimers, which
-// starts a few at a time. The runs of other events go through the run queue.
+// start finds executors, the goroutines that execute runs. The run of an interaction or a timer gets an executor of its
+// own at once. But an interaction of a crowded guild, and a timer for which no person waits, first go to startPaced.
+// The runs of other events go through the run queue.
 func (d *dispatcher) start(runs []*execution) {
 	events := runs[:0]
 	for _, x := range runs {
@@ -28,6 +28,9 @@ func (d *dispatcher) start(runs []*execution) {
 		case e.Type == fsm.EventTimer && !e.Alone && !x.run.Promoted && !x.urgent:
 			x.queued.Store(true)
 			d.timers.push(x)
+		case x.run.Crowded && !e.Alone:
+			x.queued.Store(true)
+			d.crowds.push(x)
 		case e.Type == fsm.EventTimer, e.Type == discord.EventInteractionCreate:
 			d.execute(x)
 		default:
@@ -37,17 +40,18 @@ func (d *dispatcher) start(runs []*execution) {
 	d.queue.add(events)
 }
 
-// startTimers begins the runs of timers as fast as the processors have time for them. Thousands may be due at one
-// moment. If all were ready to run at once, each step of a person's event, and of Raft, would wait behind them.
-func (d *dispatcher) startTimers() {
+// startPaced begins runs as fast as the processors have time for them: it yields after every atOnce of them. Thousands
+// may come at one moment. If all were ready to run at once, each step of another event, and of Raft, would wait behind
+// them.
+func (d *dispatcher) startPaced(runs *mailbox[*execution], atOnce int) {
 	for {
 		select {
 		case <-d.m.ctx.Done():
 			return
-		case <-d.timers.wake:
+		case <-runs.wake:
 		}
-		for i, x := range d.timers.take() {
-			if i%startAtOnce == startAtOnce-1 {
+		for i, x := range runs.take() {
+			if i > 0 && i%atOnce == 0 {
 				runtime.Gosched()
 			}
 			d.startQueued(x)
@@ -55,7 +59,7 @@ func (d *dispatcher) startTimers() {
 	}
 }
 
-// startQueued begins a run that start has left to startTimers, unless the run has been begun already. If this node may
+// startQueued begins a run that start has left to startPaced, unless the run has been begun already. If this node may
 // no longer execute the run, it reports the run as interrupted instead.
 func (d *dispatcher) startQueued(x *execution) {
 	if !x.queued.Swap(false) {

@@ -38,7 +38,7 @@ type execution struct {
 
 	// promoted means that a person waits for a run behind this one.
 	promoted  atomic.Bool
-	queued    atomic.Bool // the run waits for startTimers
+	queued    atomic.Bool // the run waits for startPaced
 	aloneMark *aloneMark  // nil unless the run began alone
 
 	sibling *execution // the entry's next run in the run queue, or nil

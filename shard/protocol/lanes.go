@@ -64,6 +64,8 @@ type Lanes struct {
 	failQueue []*job      // jobs with a failure to record in the log
 	promoted  []*Run      // see TakePromoted
 
+	interactions map[guildKey]int // how many of the jobs are interactions, by guild
+
 	leftovers  []*job // this node's entries in shards that have moved away
 	nextSearch Time   // when findLeftovers is called next
 	yieldAgain []*job // entries whose Yield has to be proposed once more
@@ -92,6 +94,7 @@ func NewLanes(self fsm.NodeRef) *Lanes {
 func (l *Lanes) clear() {
 	l.jobs = make(map[EntryKey]*job)
 	l.lanes = make(map[laneKey]*lane)
+	l.interactions = make(map[guildKey]int)
 	l.queue = nil
 	l.laneless = nil
 	l.ready = nil
@@ -180,6 +183,7 @@ func (l *Lanes) add(e *fsm.Entry) {
 	j := newJob(e)
 	j.excused = min(e.Deaths, e.Attempts) // the entry doesn't tell whether its other attempts were failures
 	l.jobs[key] = j
+	l.countInteraction(e, 1)
 	l.updateBlamed(j)
 	for _, h := range e.Handlers {
 		l.addPending(j, h, e.Attempts)
@@ -212,6 +216,7 @@ func (l *Lanes) markDirty(t *pendingRun) {
 // remove forgets an entry that is no longer pending.
 func (l *Lanes) remove(j *job) (cancel []*Run) {
 	delete(l.jobs, EntryKey{j.entry.Bot, j.entry.Pos})
+	l.countInteraction(j.entry, -1)
 	for _, t := range j.runs {
 		cancel = append(cancel, l.drop(t)...)
 	}
@@ -239,6 +244,8 @@ func (l *Lanes) drop(t *pendingRun) (cancel []*Run) {
 func (l *Lanes) update(j *job, e *fsm.Entry, unsure bool) (cancel []*Run) {
 	was := j.entry
 	j.entry = e
+	l.countInteraction(was, -1) // an erasure may have changed the entry
+	l.countInteraction(e, 1)
 	j.updateExcused(was)
 	j.noteLostRunner(was)
 	l.updateBlamed(j)

@@ -203,7 +203,8 @@ func (l *Lanes) poolOf(t *pendingRun) *slotPool {
 		p = &slotPool{limit: l.Slots}
 		if k.interactions {
 			p.limit *= 4 // one handler serves all commands, and no lane throttles interactions
-		} else if l.Urgent != nil {
+		}
+		if l.Urgent != nil {
 			p.reserve = &slotPool{limit: l.Slots / reserveShare}
 			p.limit -= p.reserve.limit
 		}
@@ -225,7 +226,7 @@ func (l *Lanes) startRun(t *pendingRun, p *slotPool, now Time) *Run {
 	e := t.job.entry
 	t.run = &Run{
 		Entry: e, Handler: t.handler, Attempt: t.attempts + 1, Excused: t.excused, Promoted: t.promoted,
-		Repeat: t.everStarted || e.MayHaveRun(), pending: t, pool: p,
+		Repeat: t.everStarted || e.MayHaveRun(), Crowded: l.isCrowded(e), pending: t, pool: p,
 	}
 	if e.Alone && !l.markStays(t.job) {
 		t.run.MarkedUntil = now + l.SlowAfter

@@ -23,6 +23,9 @@ func (l *Lanes) urgent(t *pendingRun) bool {
 	return l.Urgent != nil && l.Urgent(t.job.entry)
 }
 
+// mayUseReserve reports whether a run may take a slot of its handler's reserve.
+func (l *Lanes) mayUseReserve(t *pendingRun) bool { return l.urgent(t) && !l.isCrowded(t.job.entry) }
+
 // freePoolFor returns the pool from which a run that has just become ready may take a slot, or nil if the run has to
 // wait.
 func (l *Lanes) freePoolFor(t *pendingRun) *slotPool {
@@ -30,7 +33,7 @@ func (l *Lanes) freePoolFor(t *pendingRun) *slotPool {
 	if len(p.queue) == 0 && l.hasSlot(p, t) {
 		return p
 	}
-	if r := p.reserve; r != nil && r.used < r.limit && l.urgent(t) {
+	if r := p.reserve; r != nil && r.used < r.limit && l.mayUseReserve(t) {
 		return r
 	}
 	return nil
@@ -41,7 +44,7 @@ func (l *Lanes) freePoolFor(t *pendingRun) *slotPool {
 func (l *Lanes) awaitSlot(t *pendingRun) {
 	p := l.poolOf(t)
 	l.enqueueIn(p, t)
-	if p.reserve != nil && l.urgent(t) {
+	if p.reserve != nil && l.mayUseReserve(t) {
 		l.enqueueIn(p.reserve, t)
 	}
 }

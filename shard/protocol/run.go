@@ -19,6 +19,8 @@ type Run struct {
 	Excused uint32
 	// Promoted says that a person waits for a run behind this one.
 	Promoted bool
+	// Crowded says that the entry is an interaction of a guild that has very many.
+	Crowded bool
 	// Repeat says that an earlier run of the handler may have had an effect.
 	Repeat bool
 	// MarkedUntil is when the mark that the entry runs alone is removed, and must no longer be set. It is 0 if the
