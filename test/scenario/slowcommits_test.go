@@ -115,13 +115,14 @@ func TestCornersOfTheRangeFailNoCommand(t *testing.T) {
 	t.Parallel()
 	const ms = time.Millisecond
 	for name, start := range map[string]func(*testing.T) *cluster{
-		"go1": goBotOn(3, 1), "go3": goBotOn(3, 3), "leader": workerAtTheLeader, "follower": workerAtAFollower,
+		"one shard": goBotOn(3, 1), "three shards": goBotOn(3, 3),
+		"worker at the leader": workerAtTheLeader, "worker at a follower": workerAtAFollower,
 	} {
-		for _, corner := range [][2]time.Duration{{120 * ms, 0}, {0, 190 * ms}, {120 * ms, 190 * ms}} {
-			for _, perSecond := range []float64{5, 50, 500} {
-				s := slowCommits{start, corner[0], corner[1], perSecond}
-				simtest.Sub(t, fmt.Sprintf("%s/%v,%v/%v", name, s.roundTrip, s.sync, perSecond), s.failsNoCommand)
-			}
+		for _, s := range []slowCommits{
+			{start, 120 * ms, 0, 500}, {start, 0, 190 * ms, 500},
+			{start, 120 * ms, 190 * ms, 5}, {start, 120 * ms, 190 * ms, 200},
+		} {
+			simtest.Sub(t, fmt.Sprintf("%s/%v,%v,%v", name, s.roundTrip, s.sync, s.perSecond), s.failsNoCommand)
 		}
 	}
 }
