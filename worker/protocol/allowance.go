@@ -56,9 +56,12 @@ func (a *allowance) quickUse() time.Duration {
 	return min(max(2*a.commitTook-shortestQuickUse, shortestQuickUse), longestQuickUse)
 }
 
+// wasUsedQuickly is called when the last allowance is used up.
+func (a *allowance) wasUsedQuickly(now Time) bool { return now-a.committedAt < a.quickUse() }
+
 // nextWindow returns how many positions of a backlog to ask for. It follows the speed at which the copy begins events.
 func (a *allowance) nextWindow(now Time) uint64 {
-	if now-a.committedAt < a.quickUse() {
+	if a.wasUsedQuickly(now) {
 		a.window *= 2
 	} else {
 		a.window /= 2
@@ -89,12 +92,14 @@ func (d *delivery) isAllowed(v *view, pos uint64, isBacklog bool) bool {
 		window := uint64(PageSize)
 		if isBacklog {
 			window = a.nextWindow(d.now())
-		} else if a.commitTook > usualCommit {
-			// More than a page may come during a slow commit. As many as wait now will come during the next one.
-			window = min(max(window, 2*(v.bot.LastPos+1-pos)), maxOpen)
 		}
 		if owner.delivery.needsLargeAllowance(max(a.commitTook, d.host.commitTimer.estimate(d.now()))) {
 			window = max(window, PageSize)
+		}
+		if window >= PageSize && a.commitTook > usualCommit && a.wasUsedQuickly(d.now()) {
+			// More than a page may come during a slow commit. As many as wait now will come during the next one.
+			waiting := v.bot.LastPos + 1 - pos
+			window = min(max(window, 2*waiting), maxOpen)
 		}
 		owner.delivery.proposeAllowance(max(pos+window-1, a.lastBegun))
 	}
