@@ -17,6 +17,7 @@ var errFragmentsLost = errors.New("replication of a large event was interrupted 
 // can pass in between.
 func (ol *ownerLoop) submit(p protocol.Propose, done func(fsm.Result, error)) {
 	encoded := fsm.Encode(p.Generation, p.Cmd)
+	done = ol.m.countInFlight(len(encoded), done)
 	if sharer, ok := ol.m.o.Proposer.(batchingProposer); ok && p.Shared {
 		sharer.SubmitShared(encoded, decoding(done))
 		return

@@ -61,6 +61,8 @@ type Manager struct {
 	mu      sync.RWMutex // guards what follows
 	owners  map[fsm.ShardRef]*ownerLoop
 	stopped bool
+
+	bytesInFlight atomic.Int64 // see countInFlight
 }
 
 // NewManager makes a manager and has it observe the machine. It must be made

@@ -20,8 +20,8 @@ import (
 )
 
 // bufferBytes is how much a shard may have read and not committed before it
-// stops reading from its socket.
-const bufferBytes = 4 * fsm.MaxBatch
+// stops reading from its socket. That is more than 500 commands a second need if a commit takes a second.
+const bufferBytes = 8 * fsm.MaxBatch
 
 // ownerLoop runs one shard on this node. It passes what happens to the shard's protocol.Owner, which decides, and
 // carries out the Owner's actions: it dials, writes to the gateway and proposes commands. Its goroutine is the only one
@@ -100,7 +100,8 @@ func newOwnerLoop(m *Manager, bot *BotOptions, ref fsm.ShardRef) *ownerLoop {
 		log: m.log.With(zap.String("bot", ref.Bot), zap.Uint32("shard", ref.Shard.Index)),
 		owner: &protocol.Owner{
 			Bot: ref.Bot, Shard: ref.Shard, Self: m.o.Self, Timing: m.o.Timing, Rand: rand.Float64,
-			Cached: func() *cache.Cache { return m.frozenCache(ref.Bot) },
+			IsCongested: m.isCongested,
+			Cached:      func() *cache.Cache { return m.frozenCache(ref.Bot) },
 		},
 		events:  make(chan protocol.Input, 1024),
 		mail:    newMailbox[protocol.Input](),

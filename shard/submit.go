@@ -50,3 +50,18 @@ func (m *Manager) leadSubmit(term uint64, cmd []byte, done func(fsm.Result, erro
 		decoding(done)(wait(m.ctx))
 	})
 }
+
+// congestedAbove is how many bytes a node's shards may have in flight together before each is held to about one full
+// batch. It is half of the Proposer's queue, which blocks the owner loops when it is full.
+const congestedAbove = 16 * fsm.MaxBatch
+
+// countInFlight counts the bytes of an owner's proposal until the returned function, which calls done, is called.
+func (m *Manager) countInFlight(bytes int, done func(fsm.Result, error)) func(fsm.Result, error) {
+	m.bytesInFlight.Add(int64(bytes))
+	return func(res fsm.Result, err error) {
+		m.bytesInFlight.Add(-int64(bytes))
+		done(res, err)
+	}
+}
+
+func (m *Manager) isCongested() bool { return m.bytesInFlight.Load() > congestedAbove }

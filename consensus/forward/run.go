@@ -83,8 +83,9 @@ func (p *Proposer) pump(f *flight) (again time.Time) {
 		}
 		f.begin(leader)
 	}
+	extraAt := f.sentAt.Add(extraAfter)
 	for f.count < p.o.MaxInFlight || p.hasRoomForExtra(f) {
-		if extraAt := f.sentAt.Add(extraAfter); f.count >= p.o.MaxInFlight && time.Now().Before(extraAt) {
+		if f.count >= p.o.MaxInFlight && time.Now().Before(extraAt) {
 			return extraAt
 		}
 		cmds := p.takeBatch()
@@ -97,10 +98,10 @@ func (p *Proposer) pump(f *flight) (again time.Time) {
 }
 
 // While commits are slow, the usual number of batches in flight would carry too little, and each command would wait for
-// a whole commit before its own. So an extra batch is sent whenever the newest has been in flight for extraAfter.
+// a whole commit before its own. So all that waits is sent once the newest batch has been in flight for extraAfter.
 const (
 	extraAfter = 100 * time.Millisecond
-	maxExtra   = 12
+	maxExtra   = 28
 )
 
 // hasRoomForExtra reports whether a batch may be sent beyond Options.MaxInFlight. The bytes in flight stay within what

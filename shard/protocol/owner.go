@@ -110,6 +110,8 @@ type Owner struct {
 	// TakeRepairTurn reports whether this shard may begin a successor that repairs the cache. A repair has the shard's
 	// guilds in memory twice, so a bot's shards on one node take turns. The turn lasts while NeedsRepairTurn says so.
 	TakeRepairTurn func() bool
+	// IsCongested reports whether the node's shards together have very many bytes in flight. Nil means never.
+	IsCongested func() bool
 
 	view          View
 	freshUntil    Time // until when this node may act
@@ -181,6 +183,7 @@ type proposal struct {
 
 	// The rest is for an Events.
 	proposedAt Time
+	bytes      int         // of its events
 	follows    bool        // it was proposed before the outcome of the previous events was known
 	earlier    []*proposal // the batches before it that are still in flight, oldest first
 }

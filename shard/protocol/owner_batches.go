@@ -33,12 +33,13 @@ func (o *Owner) proposeEvents(now Time, sid string, epoch uint64) {
 		return
 	}
 	for events := o.unproposed(); len(events) > 0; {
-		n := o.batchLength(events)
+		n, size := o.batchLength(events)
 		// The second argument says that nobody is in a hurry for the batch, and that other shards propose at this
 		// moment too.
 		f := o.proposeShared(o.batch(events[:n], sid, epoch), o.waitsUntil() > 0 && o.Shard.Layout > 1)
 		f.lastSeq = events[n-1].S
 		f.proposedAt = now
+		f.bytes = size
 		f.follows = follows
 		if previous := o.inflight; previous != nil {
 			f.earlier = append(previous.earlier, previous) //nolint:gocritic // the list passes to the newest batch
@@ -71,7 +72,20 @@ func (o *Owner) mayBeFollowed() bool {
 	if f.events() == nil || f.retryAt != 0 || o.LastRead() <= f.lastSeq {
 		return false
 	}
-	return !isLarge(&f.events().Evs[0]) && !isLarge(&o.unproposed()[0].Event)
+	return !isLarge(&f.events().Evs[0]) && !isLarge(&o.unproposed()[0].Event) && !o.addsToCongestion()
+}
+
+// addsToCongestion reports whether the node has very much in flight, and this shard its share of that. When Discord
+// replays an outage to a hundred shards, all their buffers together would hold up every other command for seconds.
+func (o *Owner) addsToCongestion() bool {
+	if o.IsCongested == nil || !o.IsCongested() {
+		return false
+	}
+	bytes := o.inflight.bytes
+	for _, f := range o.inflight.earlier {
+		bytes += f.bytes
+	}
+	return bytes >= flushBytes
 }
 
 func isLarge(e *fsm.Event) bool { return len(e.Raw) > fsm.MaxBatch }
@@ -106,21 +120,21 @@ func (o *Owner) followAt(now Time) (at Time, may bool) {
 	return at, true
 }
 
-// batchLength returns how many of some events go into the next batch. The first event always does, however large it is.
-// The batch ends when it is full, before an event that is marked as a jump, or before an interaction that would seem
-// too old in it, and so might pass for one that has expired.
-func (o *Owner) batchLength(events []bufEvent) int {
-	size := events[0].size()
+// batchLength returns how many of some events go into the next batch, and their size. The first event always does,
+// however large it is. The batch ends when it is full, before an event that is marked as a jump, or before an
+// interaction that would seem too old in it, and so might pass for one that has expired.
+func (o *Owner) batchLength(events []bufEvent) (n, size int) {
+	size = events[0].size()
 	batchAt := o.readAt(events)
-	for n := 1; n < len(events); n++ {
+	for n = 1; n < len(events); n++ {
 		e := &events[n]
-		size += e.size()
 		wouldSeemOld := e.Type == discord.EventInteractionCreate && e.at-batchAt > seemOlderMS
-		if e.jump || size > fsm.MaxBatch || wouldSeemOld {
-			return n
+		if e.jump || size+e.size() > fsm.MaxBatch || wouldSeemOld {
+			break
 		}
+		size += e.size()
 	}
-	return len(events)
+	return n, size
 }
 
 // batch returns the command that commits some events.

@@ -85,3 +85,13 @@ func TestLargeEventIsAloneInFlight(t *testing.T) {
 	b.want(b.step(Tick{}), "")
 	b.want(b.answer(fsm.Result{C: 13}), "Events(13..14)")
 }
+
+func TestShardOfACongestedNodeHasAboutOneFullBatchInFlight(t *testing.T) {
+	b := busyBench(t)
+	b.o.IsCongested = func() bool { return true }
+	b.want(b.hear(12, slashCommand, ""), "Events(11..12)")
+	b.want(b.hear(13, slashCommand, strings.Repeat(" ", flushBytes)), "Events(12..13)")
+	b.now += slowCommit
+	b.want(b.hear(14, slashCommand, ""), "")
+	b.want(b.answer(fsm.Result{C: 13}), "Events(13..14)")
+}
