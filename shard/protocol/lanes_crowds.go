@@ -5,8 +5,8 @@ import (
 	"github.com/botnode/botnode/fsm"
 )
 
-// Interactions wait in no lane, so one guild could take all slots of a handler, and all of the processors' time. A guild
-// that has many unfinished interactions is therefore "crowded". Its runs don't get the reserve of slots, and the
+// Interactions wait in no lane, so one guild could take all slots of a handler, and all of the processors' time. A
+// guild that has many unfinished interactions is therefore "crowded". Its runs don't get the reserve of slots, and the
 // dispatcher begins them only as fast as the processors have time for them.
 
 // crowdedAbove is the most unfinished interactions that a guild may have without being crowded.
