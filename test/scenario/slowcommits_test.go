@@ -155,13 +155,13 @@ func TestSlowCommitsFireManyTimersEach(t *testing.T) {
 		c := newCluster(t, testcluster.FewGuilds(1))
 		c.Program.Bot = testbot.Bot{Name: "timers", New: func(*testbot.Process) *botnode.Bot {
 			b := botnode.New()
-			botnode.OnTimer(b, "count", func(*botnode.Context, int) error {
+			count := botnode.NewTimer(b, "count", func(*botnode.Context, int) error {
 				fired.Add(1)
 				return nil
 			})
 			botnode.Slash(b, "do", "Sets timers", func(i *botnode.Interaction, _ struct{}) error {
 				for n := range timersOfEach {
-					if err := i.At("count", due, n); err != nil {
+					if err := count.At(i, due, n); err != nil {
 						return err
 					}
 				}
