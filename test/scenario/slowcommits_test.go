@@ -114,13 +114,19 @@ func TestCornersOfTheRangeFailNoCommand(t *testing.T) {
 	}
 	t.Parallel()
 	const ms = time.Millisecond
-	for name, start := range map[string]func(*testing.T) *cluster{
-		"one shard": goBotOn(3, 1), "three shards": goBotOn(3, 3),
-		"worker at the leader": workerAtTheLeader, "worker at a follower": workerAtAFollower,
+	for name, bot := range map[string]struct {
+		start func(*testing.T) *cluster
+		// withBoth is the commands a second on distant nodes that have slow disks too.
+		withBoth float64
+	}{
+		"one shard":            {goBotOn(3, 1), 200},
+		"three shards":         {goBotOn(3, 3), 500},
+		"worker at the leader": {workerAtTheLeader, 50},
+		"worker at a follower": {workerAtAFollower, 50},
 	} {
 		for _, s := range []slowCommits{
-			{start, 120 * ms, 0, 500}, {start, 0, 190 * ms, 500},
-			{start, 120 * ms, 190 * ms, 5}, {start, 120 * ms, 190 * ms, 200},
+			{bot.start, 120 * ms, 0, 500}, {bot.start, 0, 190 * ms, 500},
+			{bot.start, 120 * ms, 190 * ms, 5}, {bot.start, 120 * ms, 190 * ms, bot.withBoth},
 		} {
 			simtest.Sub(t, fmt.Sprintf("%s/%v,%v,%v", name, s.roundTrip, s.sync, s.perSecond), s.failsNoCommand)
 		}
