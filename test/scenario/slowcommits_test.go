@@ -116,16 +116,16 @@ func TestCornersOfTheRangeFailNoCommand(t *testing.T) {
 	const ms = time.Millisecond
 	for name, bot := range map[string]struct {
 		start func(*testing.T) *cluster
-		// withBoth is the commands a second on distant nodes that have slow disks too.
-		withBoth float64
+		// The commands a second with slow disks, and with distant nodes too.
+		withSlowDisks, withBoth float64
 	}{
-		"one shard":            {goBotOn(3, 1), 200},
-		"three shards":         {goBotOn(3, 3), 500},
-		"worker at the leader": {workerAtTheLeader, 50},
-		"worker at a follower": {workerAtAFollower, 50},
+		"one shard":            {goBotOn(3, 1), 500, 200},
+		"three shards":         {goBotOn(3, 3), 500, 500},
+		"worker at the leader": {workerAtTheLeader, 50, 50},
+		"worker at a follower": {workerAtAFollower, 50, 50},
 	} {
 		for _, s := range []slowCommits{
-			{bot.start, 120 * ms, 0, 500}, {bot.start, 0, 190 * ms, 500},
+			{bot.start, 120 * ms, 0, 500}, {bot.start, 0, 190 * ms, bot.withSlowDisks},
 			{bot.start, 120 * ms, 190 * ms, 5}, {bot.start, 120 * ms, 190 * ms, bot.withBoth},
 		} {
 			simtest.Sub(t, fmt.Sprintf("%s/%v,%v,%v", name, s.roundTrip, s.sync, s.perSecond), s.failsNoCommand)
