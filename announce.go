@@ -32,7 +32,7 @@ type announcement struct {
 	Application snowflake.ID `json:"application,omitempty"`
 	Token       string       `json:"token,omitempty"`
 	// Edit means that the interaction already has a first answer. FollowUp means that this first answer must stay, so
-	// the message is sent as a follow-up. An older version, which doesn't know FollowUp, edits the first answer.
+	// the message is sent as a follow-up.
 	Edit     bool `json:"edit,omitempty"`
 	FollowUp bool `json:"follow_up,omitempty"`
 	// Source is the message whose component was used.

@@ -253,7 +253,7 @@ func (c *Context) Invited() bool {
 	if c.entry.Join != fsm.JoinUnknown {
 		return c.entry.Join == fsm.JoinNew
 	}
-	// While a node of an older version is in the cluster, the state doesn't record joins. So go by the time of joining.
+	// An event that was stored under older rules has no record of the join. So go by the time of joining.
 	joined, err := time.Parse(time.RFC3339, jsonscan.String(jsonscan.Get(c.entry.Raw, "joined_at")))
 	return err == nil && time.UnixMilli(c.entry.At).Sub(joined) <= time.Minute
 }

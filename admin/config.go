@@ -79,8 +79,8 @@ func putConfig(q *request) error {
 	return q.json(map[string]any{"bot": bot, "revision": rev})
 }
 
-// rulesOfRemovalByNull are the rules of version 0.3. The command line of an earlier version removes a setting by
-// leaving it out. But a client also leaves out the settings that are newer than itself, whatever it was to change.
+// rulesOfRemovalByNull are the first rules whose settings stay if a configuration leaves them out, since a client
+// leaves out those that are newer than itself. The API is documented to remove an earlier setting that is left out.
 const rulesOfRemovalByNull = 10
 
 // withOmittedKeys adds the stored values of the settings from those rules on to a configuration that lacks them. A

@@ -125,18 +125,13 @@ func (r releaseRoutes) deploy(q *request) error {
 	return q.json(wire.Uploaded{Number: number})
 }
 
-// checkMigration refuses a deploy that says nothing about a migration, if the newest release's hasn't succeeded. After
-// a failed migration it leaves that to the command line: version 0.2 checks that case itself, and sends no parameter
-// when its user has chosen to go on without a migration.
+// checkMigration refuses a deploy that says nothing about a migration, if the newest release's hasn't succeeded. The
+// API is documented to accept such a deploy after a failed migration, so only the command line refuses that.
 func (q *request) checkMigration(newest *fsm.Release) error {
 	if q.URL.Query().Has("migrate") || newest.State == fsm.ReleaseMigrationFailed {
 		return nil
 	}
-	err := deployphase.CheckWithoutMigration(describeRelease(newest, false))
-	if hint := errs.Hint(err); hint != "" {
-		return errs.WithHint(err, hint+"; with botnode 0.2 on your computer, use --migrate true for that")
-	}
-	return err
+	return deployphase.CheckWithoutMigration(describeRelease(newest, false))
 }
 
 func (q *request) deployWait() (fsm.WaitLimit, error) {

@@ -84,7 +84,7 @@ func (q *request) remainsIn(bot string, subject fsm.Subject, pending int) (out [
 		for guild := range b.Cache().UserGuilds(subject.User) {
 			guilds++
 			// The bot won't hear when the user leaves this guild. The member is still cached because the user has
-			// acted since the erasure, or because an older rules version is in force.
+			// acted since the erasure.
 			if !b.HearsOfMembers(guild) {
 				until = "kept until `botnode forget` is run again"
 			}

@@ -85,7 +85,7 @@ func TestNoDeploySkipsAMigrationUnasked(t *testing.T) {
 				tc.then(b)
 				b.run("deploy "+b.dir+" --now --timeout 1s", 1, tc.says)
 				err := b.deployThroughAPI(api.DeployOptions{})
-				if name == "it has failed" { // so version 0.2 sends --migrate ''
+				if name == "it has failed" { // only the command line refuses that
 					b.must(err)
 				} else if !errors.Is(err, errs.ErrRefused) || !strings.Contains(err.Error(), "migration") {
 					b.Errorf("the node has answered %v", err)

@@ -112,7 +112,7 @@ func (k *commitKeeper) compare(leader raft.RPCHeader, term uint64, timeout time.
 	defer cancel()
 	query := binary.AppendUvarint(binary.AppendUvarint([]byte{historyQuery}, term), index)
 	answer, err := r.opts.Caller.Call(ctx, r.addrOf(string(leader.ID), string(leader.Addr)), query)
-	if errors.Is(err, ErrCallRefused) { // by an older version
+	if errors.Is(err, ErrCallRefused) { // by a leader of a version before 0.5, during an upgrade from there
 		return nil
 	}
 	if err != nil {

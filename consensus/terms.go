@@ -94,8 +94,7 @@ func (r *Raft) Vouched(id string, term uint64) bool {
 }
 
 // supportQuery is the first byte of a request in which a new leader asks a voter when it last supported an earlier
-// leader. The new term follows as a uvarint. The answer is the number of nanoseconds since that support. Older versions
-// refuse the request as a malformed report.
+// leader. The new term follows as a uvarint. The answer is the number of nanoseconds since that support.
 const supportQuery = 2
 
 var errEarlierTerm = errors.New("this node hasn't seen the latest leader election yet")

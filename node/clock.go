@@ -132,8 +132,7 @@ func (v *clockView) schedulesAhead(bot string, schedules []protocol.Schedule) ap
 		p.Message = fmt.Sprintf(
 			"bot %s has schedules that don't run, because their last run was recorded with a time in the future: %s",
 			bot, strings.Join(names, ", "))
-		p.Hint = "correct the nodes' clocks, and the schedules resume five minutes later. " +
-			"If the cluster's data format is older than rules version 7, also upgrade it (docs/upgrade.md)"
+		p.Hint = "correct the nodes' clocks, and the schedules resume five minutes later"
 	}
 	return p
 }

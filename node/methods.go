@@ -13,7 +13,6 @@ const (
 	methodElection transport.Method = 2
 	methodShard    transport.Method = 3
 	methodCluster  transport.Method = 4
-	methodREST     transport.Method = 5  // for limiters of the previous version; see package bots
 	methodLimits   transport.Method = 6  // a length-prefixed bot name, then a message of package rest
 	methodExecs    transport.Method = 8  // a message of package worker/execs
 	methodWorkers  transport.Method = 9  // a piece of the messages between a worker's processes; see worker/controller

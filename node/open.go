@@ -124,9 +124,6 @@ func (n *Node) listen() error {
 		return n.manager.HandleMessage(ctx, from.ID, req)
 	})
 	t.Handle(methodCluster, n.peers.Handle)
-	t.HandleOrdered(methodREST, func(from transport.Peer, req []byte, reply func([]byte, error)) {
-		n.bots.HandleOldLimits(from, req, reply)
-	})
 	t.HandleOrdered(methodLimits, func(from transport.Peer, req []byte, reply func([]byte, error)) {
 		n.bots.HandleLimits(from, req, reply)
 	})
@@ -137,7 +134,7 @@ func (n *Node) listen() error {
 func (n *Node) openBots() {
 	o := bots.Options{
 		Self: n.self, Version: n.o.Version, State: n.Replica, Keys: n.keys, Node: botsView{n},
-		Limits: methodLimits, OldLimits: methodREST, Dial: n.o.dialer(), Held: n.held, Wall: n.Wall, Log: n.log,
+		Limits: methodLimits, Dial: n.o.dialer(), Held: n.held, Wall: n.Wall, Log: n.log,
 		NoRoutePauses: n.o.NoRoutePauses,
 	}
 	if m := n.o.Metrics; m != nil {

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/botnode/botnode/consensus"
-	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/node/backup"
 	"github.com/botnode/botnode/node/bots"
 	"github.com/botnode/botnode/node/peers"
@@ -79,9 +78,6 @@ func (v botsView) Leader() consensus.Leader { return v.n.late.Leader() }
 
 // Alone reports whether the cluster has no other node.
 func (v botsView) Alone() bool { return len(v.n.raft.Load().Servers()) < 2 }
-
-// Linked reports whether the node has a link to a process.
-func (v botsView) Linked(peer fsm.NodeRef) bool { return v.n.Linked(peer) }
 
 // Call asks another node.
 func (v botsView) Call(ctx context.Context, id string, m transport.Method, msg []byte) ([]byte, error) {

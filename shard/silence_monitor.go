@@ -78,8 +78,7 @@ func (e *silenceMonitor) check(
 	for _, l := range e.detector.Missing(now, shardOf(ref), h.since, session) {
 		if discord.Intents(intents).Brings(l.Kind, true) {
 			h.missing = append(h.missing, l.Kind)
-			// Sessions have no numbers while a node of an older version is in the cluster.
-			if !l.NewSession && session > 0 {
+			if !l.NewSession {
 				curable = true
 			}
 		}

@@ -102,7 +102,7 @@ func (c *Client) Drain(ctx context.Context, id string, on bool) error {
 	return c.command(ctx, method, "/nodes/"+wire.Segment(id)+"/drain", nil)
 }
 
-// MarkOutdated sets Node.Outdated. It is refused before rules version 12.
+// MarkOutdated sets Node.Outdated.
 func (c *Client) MarkOutdated(ctx context.Context, id string, on bool) error {
 	method := http.MethodDelete
 	if on {

@@ -29,7 +29,7 @@ type ExecOptions struct {
 	// Stop has the worker stopped before the command starts, until the command has ended.
 	Stop bool `json:"stop,omitempty"`
 	// Release is the release in which the command runs, or nil for the current one. It implies Stop. The node first
-	// installs the release again if it has to. It needs rules version 10.
+	// installs the release again if it has to.
 	Release *uint64 `json:"release,omitempty"`
 	// Terminal, if set, asks for a terminal of this size in place of pipes. Term is then the value of TERM.
 	Terminal *TerminalSize `json:"terminal,omitempty"`

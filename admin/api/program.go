@@ -10,7 +10,7 @@ import (
 type Program struct {
 	// InGo says that the node is the bot's own binary, made with the Go framework, and that the bot has no worker.
 	InGo bool `json:"in_go"`
-	// Timers is nil unless the node is a Go bot's own binary, and from older versions.
+	// Timers is nil unless the node is a Go bot's own binary.
 	Timers *ProgramTimers `json:"timers,omitempty"`
 }
 

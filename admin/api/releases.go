@@ -174,10 +174,9 @@ type DeployOptions struct {
 	// command that runs after the install. For both, nil keeps the command of the newest release, and "" removes it.
 	Install, Build *string
 	// Command is the bot's program and its arguments. nil keeps the command of the current release, and with an empty
-	// list each node runs its own. It needs rules version 10.
+	// list each node runs its own.
 	Command *[]string
-	// Reinstall has each node install the dependencies anew, even if it could reuse an install. It needs rules
-	// version 10.
+	// Reinstall has each node install the dependencies anew, even if it could reuse an install.
 	Reinstall bool
 	// Migrate is a shell command that runs once, between the old release's process and the new one's, or "". No later
 	// release inherits it.

@@ -42,7 +42,7 @@ type Status struct {
 	// Notes name what follows from the owner's choices, such as a node without the bot's command. They are no problems,
 	// and don't change Health.
 	Notes []Problem `json:"notes,omitempty"`
-	// Backups is nil if the node is in no cluster, or is of an earlier version.
+	// Backups is nil if the node is in no cluster.
 	Backups *BackupStatus `json:"backups,omitempty"`
 	// LastErasure is nil if there has been none.
 	LastErasure *Erasure `json:"last_erasure,omitempty"`

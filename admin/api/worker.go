@@ -21,8 +21,8 @@ const (
 // How far the processes of a worker overlap at a deploy.
 const (
 	OverlapFull = "full" // the new process serves while the old process finishes its events
-	// OverlapStart is reported only by older nodes: the new process starts beside the old process, and serves when the
-	// old process has exited.
+	// OverlapStart means that the new process starts beside the old process, and serves when the old process has
+	// exited. It occurs only for a process that a version before 0.5 has recorded so.
 	OverlapStart = "start"
 	OverlapNone  = "none" // the old process exits before the new process starts
 )
@@ -229,7 +229,7 @@ type WorkerCopy struct {
 	// explains the reason to people.
 	Obstacle    string `json:"obstacle,omitempty"`
 	ObstacleWhy string `json:"obstacle_why,omitempty"`
-	// Usage is nil for an offer, and if the copy's node is older or doesn't answer.
+	// Usage is nil for an offer, and if the copy's node doesn't answer.
 	Usage *WorkerUsage `json:"usage,omitempty"`
 
 	// The remaining fields are observations by botnode's add-on, which is loaded into the program. Each names something

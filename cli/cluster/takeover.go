@@ -110,7 +110,7 @@ func whyNoMove(w *api.Worker, to string) string {
 	case there < 0:
 		return "node " + to + " doesn't offer to run it; `botnode worker status` lists those that do"
 	case w.Home.Pin != to:
-		return "its pin has ended, or the cluster's upgrade to rules version 11 isn't finished"
+		return "its pin has ended"
 	case w.Stop != nil:
 		return "it is stopped, and starts on " + to + " after `botnode resume`"
 	case w.Copies[there].Obstacle != "" && w.Copies[there].Obstacle != api.WorkerInstalling:

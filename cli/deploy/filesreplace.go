@@ -3,7 +3,6 @@ package deploy
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"os"
 	"slices"
 
@@ -87,18 +86,4 @@ func replacedBy(put fileset.Set, files []api.File) (paths []string) {
 		}
 	}
 	return paths
-}
-
-// keptText tells the user where the old versions of replaced files are. Only last, the node that ran the bot most
-// recently, has them. That node moves them aside when it next starts the worker. active is the node that runs the
-// worker now.
-func keptText(last, active string) string {
-	const kept = "what the bot used last is on node %s, in botnode-aside/<time>/ of its working directory"
-	switch last {
-	case "":
-		return "the bot hasn't run with the previous version, so no node keeps it"
-	case active:
-		return fmt.Sprintf(kept, last)
-	}
-	return fmt.Sprintf(kept+", or still in its place until that node tries to start the worker", last)
 }

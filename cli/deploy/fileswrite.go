@@ -63,16 +63,11 @@ func (a fileCommands) put() *cobra.Command {
 			n.Printf("%s is replicated from now on\n", terminal.Visible(name))
 			tellOfUnreplicatedVersion(n, name, before.Node)
 		}
-		saved := savedByLastPut(&now)
-		if saved != "" {
+		if saved := savedByLastPut(&now); saved != "" {
 			n.Printf("replaced %s; to undo this within 7 days, run `botnode files restore %s`\n",
 				terminal.Visible(terminal.FewPaths(replaced)), terminal.Visible(saved))
 		}
 		now, err = awaitWorkerAfterPut(ctx, n, &before, now)
-		if len(replaced) > 0 && saved == "" { // the cluster holds older rules
-			n.Printf("replaced %s; %s\n", terminal.Visible(terminal.FewPaths(replaced)),
-				terminal.Visible(keptText(before.Node, now.Worker.Where)))
-		}
 		if err == nil {
 			a.BackUpProject(ctx, &n.Client, n.Printer, api.OccasionFiles) // or a restore brings a replaced secret back
 			err = checkPutEnvFile(ctx, n, set, cmp.Or(*from, args[0]))

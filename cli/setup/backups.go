@@ -86,8 +86,8 @@ func SaveBackup(
 	return saved, nil
 }
 
-// NoteDownload has the cluster's status say that this computer has a backup. If that fails, as without a quorum or at
-// a node of an earlier version, the status only shows an older one.
+// NoteDownload has the cluster's status say that this computer has a backup. If that fails, as without a quorum, the
+// status only shows an older one.
 func NoteDownload(ctx context.Context, client *api.Client, h backupfile.Header) {
 	ctx, cancel := context.WithTimeout(ctx, noteTimeout)
 	defer cancel()

@@ -33,7 +33,7 @@ func configure(ctx context.Context, client *api.Client, change func(*fsm.Config)
 		}
 		before := keysOfSetup(&c)
 		change(&c)
-		changed := keysOfSetup(&c) // an older node may not know the others
+		changed := keysOfSetup(&c)
 		maps.DeleteFunc(changed, func(key string, value any) bool { return value == before[key] })
 		if len(changed) == 0 {
 			return nil

@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"context"
 	"errors"
 	"io"
 	"maps"
@@ -165,23 +164,6 @@ func TestBanStopsRequestsThatAreQueued(t *testing.T) {
 func TestLimitThatHasPassedCloudflareIsNoBan(t *testing.T) {
 	if a := ParseAnswer(http.StatusTooManyRequests, http.Header{"Via": {"1.1 google"}}); a.Scope != ScopeUser {
 		t.Errorf("the scope is %q", a.Scope)
-	}
-}
-
-// answerRecorder is a Limiter that grants each request at once.
-type answerRecorder struct{ last Answer }
-
-func (l *answerRecorder) Acquire(context.Context, Request) (Permit, error) { return l, nil }
-
-func (l *answerRecorder) Done(a Answer) { l.last = a }
-
-// A leader of an older version would stop all requests of the cluster.
-func TestLeaderIsNotToldOfABan(t *testing.T) {
-	var limiter answerRecorder
-	rt := newTest(t, Options{Transport: &cloudflare{words: []string{"invites"}}, Limiter: &limiter})
-	wantBanned(t, rt, "/invites/a")
-	if a := limiter.last; a.Status != http.StatusTooManyRequests || a.Scope != "" {
-		t.Errorf("the limiter has got %+v", a)
 	}
 }
 

@@ -124,7 +124,7 @@ func (c *call) try(limited int) (*http.Response, again, error) {
 	if !isBanWithoutTime || !c.callerRetries {
 		c.t.bans.note(c.route, a, time.Now()) // before Done lets the next request go
 	}
-	permit.Done(a.forLimiter())
+	permit.Done(a)
 	c.note(a, res)
 	return c.answered(a, res, limited)
 }

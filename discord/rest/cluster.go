@@ -34,8 +34,6 @@ type Member struct {
 type Leader struct {
 	Term uint64 // rises with each leader
 	ID   string // "" while none is known
-	// None says that no node counts for the others, and that this will last longer than an election.
-	None bool
 	// Nodes are the cluster's nodes that are up.
 	Nodes []string
 }
@@ -105,8 +103,6 @@ type Cluster struct {
 	// Discord counts 401, 403 and 429 as invalid requests.
 	ownInvalid      func(time.Time) int // counts those of this node; nil until bind is called
 	invalidOfOthers int                 // those of the other nodes, as the leader has last told
-
-	oldGrants map[string]time.Time // when a limiter of the first release last got a grant, by resource
 }
 
 // role says which node counts this node's requests.

@@ -35,7 +35,7 @@ func (c *Cluster) SetLeader(l Leader) {
 	now := time.Now()
 	before := c.leader
 	c.leader = l
-	if l.Term == before.Term && l.ID == before.ID && l.None == before.None {
+	if l.Term == before.Term && l.ID == before.ID {
 		c.dropFollowers(func(id string, _ *follower) bool { return !slices.Contains(l.Nodes, id) }, now)
 		c.setLanes(now)
 		return
@@ -112,7 +112,7 @@ func (c *Cluster) updateRole(now time.Time) {
 	switch {
 	case c.leader.ID == c.o.Self.ID:
 		next = leading
-	case c.leader.None, longWithoutLeader:
+	case longWithoutLeader:
 		next = alone
 	}
 	if next == c.role {

@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"testing"
@@ -87,47 +86,4 @@ func TestMessagesThatNobodyCanReadAreRefused(t *testing.T) {
 			t.Errorf("%s: %v", b, got)
 		}
 	}
-}
-
-// A limiter of the version before hears that this node has a share of the global limit,
-// as its own format has it.
-func TestOldLimitersAreAnswered(t *testing.T) {
-	c := NewCluster(ClusterOptions{Self: Member{ID: "joe"}, GlobalPerSecond: 50})
-	defer c.Close()
-	c.SetLeader(Leader{Term: 1, Nodes: []string{"joe", "mike", "robert"}})
-	got := make(chan string, 1)
-	say := func(b []byte, err error) { got <- string(b) + errorText(err) }
-	back := c.AnswerOld([]byte{2, 1, 3, 0}, say)
-	if a := <-got; a != "\x00" || len(back) < 20 {
-		t.Errorf("an inform is answered %q, then %x", a, back)
-	}
-	_, n := binary.Uvarint(back[1:])
-	const share = 12
-	want := "\x03\x00" + "\x00\x00\x00\x00\x00\x00\x00\x00" + "\x80\x8c\x8d\x9e\x02" + "\x00" +
-		"\x03" + string([]byte{0, 1, share, share, 1, 1, share, share, 2, 1, share, share}) + "\x00\x00\x00\x00\x00\x00"
-	if got := string(back[1+n:]); got != want {
-		t.Errorf("it is told\n%x, want\n%x", got, want)
-	}
-	const view, moved = "\x07digest..", "\x02\x00\x00\x00\x00\x00\x00\x00\x00\x00"
-	for _, want := range []string{"\x00" + view, moved} {
-		c.AnswerOld([]byte("\x01"+view+"\x01\x02\x03\x01\x05route\x08channels"), say)
-		if a := <-got; a != want {
-			t.Errorf("a question is answered %q, want %q", a, want)
-		}
-	}
-	c.AnswerOld([]byte{3, 0}, say)
-	if a := <-got; a != moved {
-		t.Errorf("a question for slots is answered %q", a)
-	}
-	c.AnswerOld(nil, say)
-	if a := <-got; a != errMessage.Error() {
-		t.Errorf("an empty message is answered %q", a)
-	}
-}
-
-func errorText(err error) string {
-	if err == nil {
-		return ""
-	}
-	return err.Error()
 }

@@ -125,15 +125,6 @@ func (a *Answer) readLimitBody(body []byte) (named time.Duration) {
 	return named
 }
 
-// forLimiter returns the answer without the scope of a ban. A ban is no matter for the limiter (see bans), and a leader
-// of an older version would stop all requests of the cluster because of it.
-func (a Answer) forLimiter() Answer {
-	if a.Scope == ScopeEdge {
-		a.Scope = ""
-	}
-	return a
-}
-
 // Invalid is true if Discord counts the request as invalid. Too many of those get the IP address banned.
 func (a Answer) Invalid() bool {
 	switch a.Status {

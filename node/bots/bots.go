@@ -36,9 +36,8 @@ type Options struct {
 	State   *replica.Replica
 	Keys    *keys.Keys
 	Node    Node
-	// Limits is the transport's method by which the nodes' rate limiters call each other. OldLimits is the method that
-	// the previous version uses.
-	Limits, OldLimits transport.Method
+	// Limits is the transport's method by which the nodes' rate limiters call each other.
+	Limits transport.Method
 	// Wall reads the clock by which events get their age.
 	Wall func() time.Time
 	// Dial is nil for the machine's own network.
@@ -60,8 +59,6 @@ type Node interface {
 	Leader() consensus.Leader
 	// Alone reports whether the cluster has no other node.
 	Alone() bool
-	// Linked reports whether the node has a link to a peer's process.
-	Linked(peer fsm.NodeRef) bool
 	// Call asks another node.
 	Call(ctx context.Context, id string, m transport.Method, msg []byte) ([]byte, error)
 	// OtherReachesDiscord reports whether Bots.TryDiscord succeeds on some other node.
@@ -75,11 +72,6 @@ type Bots struct {
 	o     Options
 	all   []*Bot // in the order of Options
 	named map[string]*Bot
-
-	ctx       context.Context // ends with Close
-	cancel    context.CancelFunc
-	wg        sync.WaitGroup
-	oldLimits sync.Map // node id -> incarnation of a process with the previous version's limiter
 }
 
 // Bot holds one bot's token, REST client and limiter.
@@ -102,7 +94,6 @@ type Bot struct {
 // New returns the bots of a node. It sends no requests.
 func New(o Options) *Bots {
 	a := &Bots{o: o, named: make(map[string]*Bot)}
-	a.ctx, a.cancel = context.WithCancel(context.Background())
 	for _, s := range o.Bots {
 		b := &Bot{Spec: s, bots: a, asking: make(chan struct{}, 1)}
 		a.all = append(a.all, b)
@@ -111,10 +102,8 @@ func New(o Options) *Bots {
 	return a
 }
 
-// Close stops the bots' background work and closes their clients.
+// Close closes the bots' clients.
 func (a *Bots) Close() error {
-	a.cancel()
-	a.wg.Wait()
 	for _, b := range a.all {
 		b.close()
 	}

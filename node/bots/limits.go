@@ -35,28 +35,28 @@ func forBot(bot string, msg []byte) []byte {
 
 var errStarting = errors.New("the node is starting")
 
-// limiterOf returns the limiter of the bot that a message names, that bot's name, and the rest of the message.
-func (a *Bots) limiterOf(req []byte) (*rest.Cluster, string, []byte, error) {
+// limiterOf returns the limiter of the bot that a message names, and the rest of the message.
+func (a *Bots) limiterOf(req []byte) (*rest.Cluster, []byte, error) {
 	size, read := binary.Uvarint(req)
 	if read <= 0 || size > uint64(len(req)-read) {
-		return nil, "", nil, errors.New("malformed rate limiter message; the sender may run another version")
+		return nil, nil, errors.New("malformed rate limiter message; the sender may run another version")
 	}
 	bot := string(req[read : read+int(size)])
 	msg := req[read+int(size):]
 	b := a.named[bot]
 	if b == nil {
-		return nil, "", nil, errors.New("this node does not run bot " + bot)
+		return nil, nil, errors.New("this node does not run bot " + bot)
 	}
 	l := b.clusterLimiter()
 	if l == nil {
-		return nil, "", nil, errStarting
+		return nil, nil, errStarting
 	}
-	return l, bot, msg, nil
+	return l, msg, nil
 }
 
 // HandleLimits gives a message to the limiter of the bot that it names. It doesn't block.
 func (a *Bots) HandleLimits(from transport.Peer, req []byte, reply func([]byte, error)) {
-	l, _, msg, err := a.limiterOf(req)
+	l, msg, err := a.limiterOf(req)
 	if err != nil {
 		reply(nil, err)
 		return
@@ -84,10 +84,6 @@ func (a *Bots) leader() rest.Leader {
 			}
 		}
 	})
-	if a.hasOldLimiters() {
-		l.ID = ""
-		l.None = true
-	}
 	return l
 }
 
@@ -101,7 +97,7 @@ func (a *Bots) FollowLeader(ctx context.Context, changes <-chan consensus.Leader
 	for {
 		changed := a.o.State.TopologyChanged()
 		leader := a.leader()
-		newLeader := leader.Term != last.Term || leader.ID != last.ID || leader.None != last.None
+		newLeader := leader.Term != last.Term || leader.ID != last.ID
 		if newLeader || !slices.Equal(leader.Nodes, last.Nodes) {
 			last = leader
 			for _, b := range a.all {

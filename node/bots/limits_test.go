@@ -2,7 +2,6 @@ package bots
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"net/http"
 	"testing"
@@ -21,48 +20,26 @@ import (
 
 // alone is a node that no leader answers.
 type alone struct {
-	linked map[fsm.NodeRef]bool
-	host   *memnet.Host
+	host *memnet.Host
 }
 
-func (*alone) Fresh() bool                    { return false }
-func (*alone) Leader() consensus.Leader       { return consensus.Leader{} }
-func (n *alone) Linked(peer fsm.NodeRef) bool { return n.linked[peer] }
-func (*alone) Alone() bool                    { return true }
-func (*alone) TokenReplaced(string)           {}
+func (*alone) Fresh() bool              { return false }
+func (*alone) Leader() consensus.Leader { return consensus.Leader{} }
+func (*alone) Alone() bool              { return true }
+func (*alone) TokenReplaced(string)     {}
 func (*alone) Call(context.Context, string, transport.Method, []byte) ([]byte, error) {
 	return nil, errors.New("nobody is there")
 }
 
 // bare returns the bots of process 5 of node joe, which is alone.
 func bare(t *testing.T, specs ...Spec) (*Bots, *alone) {
-	n := &alone{linked: make(map[fsm.NodeRef]bool), host: memnet.New().Host()}
+	n := &alone{host: memnet.New().Host()}
 	a := New(Options{
 		Self: fsm.NodeRef{ID: "joe", Inc: 5}, Bots: specs, State: replica.New(replica.Options{Machine: fsm.NewMachine()}),
 		Keys: new(keys.Keys), Node: n, Log: zap.NewNop(), Dial: n.host.DialContext,
 	})
 	t.Cleanup(func() { _ = a.Close() })
 	return a, n
-}
-
-// A message of an old limiter for the process that a node was before is not taken for the next one's.
-func TestMessagesOfOldLimitersAreForOneProcess(t *testing.T) {
-	a, _ := bare(t)
-	for inc, want := range map[uint64]string{
-		4: "ignored a rate limiter message that was sent before the receiving node restarted",
-		5: "this node does not run bot x",
-	} {
-		msg := append(binary.AppendUvarint(nil, inc), 1, 'x')
-		calls := 0
-		a.HandleOldLimits(transport.Peer{ID: "mike", Incarnation: 1}, msg, func(_ []byte, err error) {
-			if calls++; err == nil || err.Error() != want {
-				t.Errorf("for process %d: %v, want %s", inc, err, want)
-			}
-		})
-		if calls != 1 {
-			t.Errorf("answered %d times", calls)
-		}
-	}
 }
 
 // A bot keeps its limiter when its API changes: the other nodes have its requests
@@ -82,20 +59,6 @@ func TestLimiterOutlivesTheAPI(t *testing.T) {
 	}
 	if limiter == nil || b.clusterLimiter() != limiter {
 		t.Error("another limiter")
-	}
-}
-
-// While a process of the version before is connected no node counts for others: that one
-// would ask none.
-func TestOldLimitersEndTheLeadersCount(t *testing.T) {
-	a, n := bare(t)
-	a.oldLimits.Store("mike", uint64(1))
-	for inc, want := range map[uint64]bool{0: false, 1: true, 2: false} {
-		clear(n.linked)
-		n.linked[fsm.NodeRef{ID: "mike", Inc: inc}] = true
-		if got := a.hasOldLimiters(); got != want {
-			t.Errorf("mike's process is %d, and was 1 when it spoke the old protocol: %t", inc, got)
-		}
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // memory keeps Discord's answers to a bot's requests in the replicated state, so that a handler that runs again gets
-// the earlier answer instead of repeating the request. Before rules version 7 it keeps nothing.
+// the earlier answer instead of repeating the request.
 type memory struct {
 	bots *Bots
 	bot  string

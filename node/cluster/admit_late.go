@@ -18,7 +18,7 @@ func (m *Member) refuseUnconfirmed(ctx context.Context, req peers.Request) (a pe
 	if !slices.ContainsFunc(m.o.Raft.Servers(), replaces) {
 		return peers.Answer{}, false
 	}
-	// A joiner of an older version doesn't say whether it still waits. Only its registration shows that it has got in.
+	// A joiner that has registered has got in, so it needn't be asked.
 	registered := false
 	m.o.State.View(func(s *fsm.State) { registered = s.IsUp(fsm.NodeRef{ID: req.ID, Inc: req.Incarnation}) })
 	if registered && m.o.Peers.IsMember(req.ID) {

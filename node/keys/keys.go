@@ -228,7 +228,7 @@ func (k *Keys) Establish(ctx context.Context) error {
 	switch {
 	case err != nil:
 		return err
-	case res.Code != fsm.OK && res.Code != fsm.Old: // such as rules that aren't in force yet
+	case res.Code != fsm.OK && res.Code != fsm.Old:
 		return errors.New(res.Msg)
 	}
 	return k.Founded()

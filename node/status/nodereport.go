@@ -51,7 +51,7 @@ type Report struct {
 	// Links says by id whether the node has a link to another node. It lacks those links that have changed within
 	// LinkSettles.
 	Links map[string]bool `json:"links,omitempty"`
-	// Copies is nil from older versions.
+	// Copies is what the copies of workers use that the node's supervisors run.
 	Copies CopyUsage `json:"copies,omitempty"`
 	// Refused says by bot why Discord's REST API refuses it.
 	Refused map[string]string `json:"refused,omitempty"`

@@ -42,8 +42,8 @@ type Runtimes struct {
 // fault is a reason why a node can't run a bot, with its cure.
 type fault struct{ why, cure string }
 
-// readiness returns what the nodes say about a bot, by node. It lacks the nodes of older versions, the nodes that are
-// still starting or are drained, and those that don't have the bot in their settings.
+// readiness returns what the nodes say about a bot, by node. It lacks the nodes that are still starting or are drained,
+// and those that don't have the bot in their settings.
 func (f *finder) readiness(bot string) map[string]Readiness {
 	all := make(map[string]Readiness)
 	for _, node := range f.Status.Nodes {

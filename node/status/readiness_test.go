@@ -69,7 +69,7 @@ func TestNodesThatCannotRunTheBot(t *testing.T) {
 			nodes: reported{"c": broken}, change: func(f *Facts, _ *api.Bot) { f.Status.Nodes[2].Draining = true },
 			problems: "node_draining",
 		},
-		"an older version": {change: func(f *Facts, _ *api.Bot) { f.Reports["c"] = Report{} }},
+		"an empty report": {change: func(f *Facts, _ *api.Bot) { f.Reports["c"] = Report{} }},
 		"outside the placement": {
 			nodes: reported{"c": noToken}, change: func(_ *Facts, b *api.Bot) { b.Placement = "prefer:a,b" },
 			problems: "cannot",

@@ -10,8 +10,8 @@ import (
 
 // This file compares the bots of the cluster with those in the nodes' settings.
 
-// bySettings returns the nodes that have a bot in their settings, and the nodes that have only other bots. A node of an
-// older version doesn't report its bots, and is in neither list.
+// bySettings returns the nodes that have a bot in their settings, and the nodes that have only other bots. A node that
+// reports no bots is in neither list.
 func (f *finder) bySettings(bot string) (with, without []string) {
 	for _, id := range slices.Sorted(maps.Keys(f.Reports)) {
 		switch bots := f.Reports[id].Bots; {

@@ -14,12 +14,12 @@ func TestBotMissingInSettings(t *testing.T) {
 		joe, mike []string
 		says      string
 	}{
-		"all have it":         {both, both, ""},
-		"none has it":         {other, other, "no node runs bot music"},
-		"its owner lacks it":  {other, both, "missing from `bots:` in the configuration file on these nodes: joe"},
-		"another lacks it":    {both, other, ""},
-		"older nodes":         {nil, nil, ""},
-		"an older one may do": {nil, other, ""},
+		"all have it":        {both, both, ""},
+		"none has it":        {other, other, "no node runs bot music"},
+		"its owner lacks it": {other, both, "missing from `bots:` in the configuration file on these nodes: joe"},
+		"another lacks it":   {both, other, ""},
+		"no bots":            {nil, nil, ""},
+		"one has no bots":    {nil, other, ""},
 	} {
 		f := finder{Facts: Facts{
 			Status: &api.Status{Leader: &api.LeaderID{ID: "joe"},

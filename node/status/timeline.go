@@ -68,7 +68,7 @@ func (t *Timeline) List(more []api.Happening) []api.Happening {
 }
 
 // withoutFalseDeaths drops the death of a process that has told some node of its planned stop. Another node may have
-// missed that message, or be too old to understand it, and so have recorded a death.
+// missed that message, and so have recorded a death.
 func (t *Timeline) withoutFalseDeaths(list []api.Happening) []api.Happening {
 	wrong := make(map[string]bool)
 	for _, h := range list {

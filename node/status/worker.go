@@ -224,7 +224,7 @@ func overlap(c *fsm.Consumer) (how, why string) {
 	case cp.Hazard.Level == fsm.HazardReads:
 		return api.OverlapStart, cp.Hazard.Why
 	}
-	return api.OverlapFull, cmp.Or(cp.Hazard.Why, "worker_overlap is on, or standby under rules version 7")
+	return api.OverlapFull, cmp.Or(cp.Hazard.Why, "worker_overlap is on")
 }
 
 // handover names a job or a port that a copy gives up when its successor starts beside it.

@@ -97,7 +97,7 @@ func (s Schedule) changed(b *fsm.Bot, last int64) bool {
 	if same, recorded := b.HasTimes(s.Name, s.Times); recorded {
 		return !same
 	}
-	// The last tick is from a leader of an older version, which doesn't record the schedule's times. So the schedule
+	// The last tick was stored by an older version, which didn't record the schedule's times. So the schedule
 	// has changed if that tick isn't at one of its present times. A tick that isn't on a full minute proves nothing,
 	// because it may be the first tick, which only records when the schedule was added.
 	_, fits := s.Due(time.UnixMilli(last-1), time.UnixMilli(last))

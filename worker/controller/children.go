@@ -48,7 +48,7 @@ func (c *Copy) copyFor(hello link.Message, authorization string) *Copy {
 	return child
 }
 
-// explainTimeout is how long the end of a child waits for its supervisor's answer. An earlier version gives none.
+// explainTimeout is how long the end of a child waits for its supervisor's answer.
 const explainTimeout = 500 * time.Millisecond
 
 // askWhyChildEnded returns the reason for the end of a child that has lacked memory, and "" for any other copy. Such a

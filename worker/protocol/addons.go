@@ -36,7 +36,7 @@ type addons struct {
 // addonLink is the link to the add-on of one process.
 type addonLink struct {
 	conn Conn
-	// process identifies the process. It is "" if the add-on is too old to pause or to linger.
+	// process identifies the process. It is "" if the add-on can't pause or linger there.
 	process string
 	// awaitsLeft means that the process has had a SIGTERM, and waits for link.OpLeft before it acts on it.
 	awaitsLeft bool
@@ -121,7 +121,7 @@ func (a *addons) allHavePaused() bool {
 	return !a.anyLink(func(l *addonLink) bool { return !l.paused || l.unansweredPauses > 0 })
 }
 
-// allCanLinger reports whether each add-on is new enough to linger.
+// allCanLinger reports whether each add-on can linger.
 func (a *addons) allCanLinger() bool {
 	return !a.anyLink(func(l *addonLink) bool { return l.process == "" })
 }

@@ -167,7 +167,7 @@ func (o *offerer) follow(state *fsm.State) {
 	o.followSettings(consumer)
 	active, hasActive := consumer.Active()
 	if hasActive && o.supervisor.runs(&active) && active.Parent == 0 {
-		o.reportHazard(state, &active) // its overlap may have ended, or it has started under rules without hazards
+		o.reportHazard(state, &active) // its overlap may have ended
 	}
 	if hasActive && active.ID != o.lastActive {
 		o.lastActive = active.ID

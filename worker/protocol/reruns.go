@@ -221,7 +221,7 @@ func (p rerunPolicy) isLastRun(e *Event) bool {
 	}
 	copyStops := p.shutdown.phase != serving
 	if p.runsEventsOnce {
-		// Under rules that have no allowance, only an early report can keep a lost node's events from running again.
+		// Without an allowance, only an early report can keep a lost node's events from running again.
 		return e.rerun.stage >= runBegun && (copyStops || !p.hasAllowance)
 	}
 	if !p.addonReportsRuns {

@@ -25,7 +25,7 @@ type Node interface {
 }
 
 // Sweeper drops the dead letters of interactions that a retry could no longer answer. Such dead letters come from the
-// death of a node, or from a node of an older version. A handler that merely fails leaves none.
+// death of a node, or were stored by an older version. A handler that merely fails leaves none.
 type Sweeper struct {
 	Bot  string // the bot's name
 	Node Node

@@ -239,14 +239,13 @@ type Query struct {
 	Bot                           string
 	Guild, Channel, User, Message discord.Snowflake
 	Pos                           uint64
-	// NotUser leaves out a user's events. Older versions ignore it.
+	// NotUser leaves out a user's events.
 	NotUser discord.Snowflake `json:",omitempty"`
 	// Generation is the generation of the journal that Pos refers to; 0 for any.
 	Generation uint64
 	// Name is an Event's Name.
 	Name string
 	// PathPart leaves out all but the commands whose path has these words, such as "remindme" for "util/remindme".
-	// Older versions ignore it.
 	PathPart     string `json:",omitempty"`
 	Since, Until time.Time
 	// Limit bounds the number of events, of which the newest are returned.
