@@ -163,7 +163,7 @@ func (n *Node) runOptions(b *Bot) *shard.BotOptions {
 			awaitInterests(ctx, n.Replica, b.Name)
 			return own.Info(ctx)
 		},
-		Compression: n.o.Compression, Dial: n.o.dialer(), Handlers: b.Handlers,
+		Dial: n.o.dialer(), Handlers: b.Handlers,
 		Schedules: b.Schedules, OnLive: b.OnLive, OnGone: b.OnGone,
 	}
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/botnode/botnode/consensus"
 	"github.com/botnode/botnode/consensus/store"
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/diagnostics/botlog"
 	"github.com/botnode/botnode/internal/diagnostics/redact"
@@ -163,7 +162,6 @@ type Options struct {
 	ReadJoinToken func() (string, error)
 	Version       string
 	Bots          []*Bot
-	Compression   gateway.Compression
 	Timeouts      consensus.Timeouts
 	// CaptureCrashes has a crash of the process written to DataDir, and reported at the next start. It is for a node
 	// that has its process to itself.

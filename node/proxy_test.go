@@ -89,15 +89,14 @@ func received[T any](p *proxied, what string, c <-chan T) (v T) {
 
 // follower is the session of a client that uses this project's own gateway.
 type follower struct {
-	p        *proxied
-	compress gateway.Compression
-	events   chan gateway.Dispatch
-	gone     chan gateway.Closure
-	hello    chan struct{}
-	invalid  chan bool
-	sid      string
-	seq      int64
-	conn     *gateway.Conn
+	p       *proxied
+	events  chan gateway.Dispatch
+	gone    chan gateway.Closure
+	hello   chan struct{}
+	invalid chan bool
+	sid     string
+	seq     int64
+	conn    *gateway.Conn
 }
 
 func (f *follower) Hello(time.Duration)         { f.hello <- struct{}{} }
@@ -108,14 +107,14 @@ func (f *follower) Latency(time.Duration)       {}
 func (f *follower) Closed(c gateway.Closure)    { f.gone <- c }
 
 // dial connects to a node's proxy.
-func (p *proxied) dial(id string, c gateway.Compression) *follower {
+func (p *proxied) dial(id string) *follower {
 	p.t.Helper()
 	f := &follower{
-		p: p, compress: c, events: make(chan gateway.Dispatch, 10_000), gone: make(chan gateway.Closure, 1),
+		p: p, events: make(chan gateway.Dispatch, 10_000), gone: make(chan gateway.Closure, 1),
 		hello: make(chan struct{}, 1), invalid: make(chan bool, 1),
 	}
 	conn, err := gateway.Dial(p.ctx, gateway.Options{
-		URL: "ws://" + p.servers[id].Addr().String(), Compression: c, Token: p.key, Sink: f,
+		URL: "ws://" + p.servers[id].Addr().String(), Token: p.key, Sink: f,
 		NetDial: p.host.DialContext,
 	})
 	must(p.t, err)
@@ -176,19 +175,19 @@ func (p *proxied) numbered(from, n int) (texts []string) {
 
 const clientIntents = discord.IntentGuilds | discord.IntentGuildMembers | discord.IntentGuildMessages | discord.IntentMessageContent
 
-// TestOwnGatewayTakesTheProxyForDiscord has this project's own client connect in
-// each compression.
+// TestOwnGatewayTakesTheProxyForDiscord has this project's own client begin three
+// sessions, one after the other.
 func TestOwnGatewayTakesTheProxyForDiscord(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		p := newProxied(t, 1, sim.Options{Guilds: 3, Members: 60})
-		for i, c := range []gateway.Compression{gateway.None, gateway.ZlibStream, gateway.ZstdStream} {
-			f := p.dial("node1", c)
+		for i := range 3 {
+			f := p.dial("node1")
 			if n := f.identify(clientIntents); n != 3 {
-				t.Errorf("%v: %d guilds", c, n)
+				t.Errorf("session %d: %d guilds", i, n)
 			}
 			want := p.numbered(100*i, 20)
 			if got := f.messages(20); !slices.Equal(got, want) {
-				t.Errorf("%v: %q", c, got)
+				t.Errorf("session %d: %q", i, got)
 			}
 			f.conn.CloseSession()
 			if c := <-f.gone; c.Code != discord.CloseNormal {
@@ -206,7 +205,7 @@ func TestOwnGatewayTakesTheProxyForDiscord(t *testing.T) {
 func TestClientsSurviveTheirNode(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		p := newProxied(t, 3, sim.Options{Guilds: 2, Members: 5})
-		f := p.dial("node1", gateway.ZstdStream)
+		f := p.dial("node1")
 		f.identify(clientIntents)
 		said := 0
 		var want, got []string
@@ -226,7 +225,7 @@ func TestClientsSurviveTheirNode(t *testing.T) {
 			}
 			dead := at
 			at = p.Living()[0]
-			g := p.dial(at, gateway.ZlibStream)
+			g := p.dial(at)
 			g.conn.Resume(f.sid, f.seq)
 			g.sid, g.seq = f.sid, f.seq
 			f = g
@@ -248,14 +247,14 @@ func TestClientsSurviveTheirNode(t *testing.T) {
 func TestDrainSendsClientsAway(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		p := newProxied(t, 3, sim.Options{Guilds: 2, Members: 5})
-		f := p.dial("node2", gateway.None)
+		f := p.dial("node2")
 		f.identify(clientIntents)
 		must(t, p.Node("node1").Admin().Nodes.Drain(p.ctx, "node2", true))
 		if c := received(p, "it is sent away", f.gone); c.Verdict != discord.VerdictResume {
 			t.Errorf("%+v", c)
 		}
 		want := p.numbered(0, 10)
-		g := p.dial("node3", gateway.None)
+		g := p.dial("node3")
 		g.conn.Resume(f.sid, f.seq)
 		if got := g.messages(10); !slices.Equal(got, want) {
 			t.Errorf("%q", got)
@@ -287,7 +286,7 @@ func TestDrainSendsClientsAway(t *testing.T) {
 func TestMembersAreAskedForThroughTheProxy(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		p := newProxied(t, 3, sim.Options{Guilds: 1, Members: 1200})
-		f := p.dial("node3", gateway.ZstdStream)
+		f := p.dial("node3")
 		f.identify(clientIntents)
 		ask := fmt.Appendf(nil, `{"guild_id":"%d","query":"","limit":0,"nonce":"n"}`, p.Discord().Info().Guilds[0])
 		must(t, f.conn.Send(p.ctx, discord.OpRequestGuildMembers, ask))
@@ -316,7 +315,7 @@ func TestMembersAreAskedForThroughTheProxy(t *testing.T) {
 func TestClientsBeginAnewAfterARestore(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		p := newProxied(t, 3, sim.Options{Guilds: 2})
-		f := p.dial("node2", gateway.None)
+		f := p.dial("node2")
 		f.identify(clientIntents)
 		p.numbered(0, 3)
 		f.messages(3)
@@ -331,12 +330,12 @@ func TestClientsBeginAnewAfterARestore(t *testing.T) {
 		}
 		must(t, p.WaitSettled(p.ctx))
 		wait.For(t, "the node is fresh", p.Node("node1").Serving)
-		again := p.dial("node1", gateway.None)
+		again := p.dial("node1")
 		again.conn.Resume(f.sid, f.seq)
 		if resumable := received(p, "op 9", again.invalid); resumable || len(again.events) > 0 {
 			t.Errorf("op 9 says resumable: %v, after %d events", resumable, len(again.events))
 		}
-		again = p.dial("node1", gateway.None)
+		again = p.dial("node1")
 		again.identify(clientIntents)
 		want := p.numbered(3, 3)
 		if got := again.messages(3); !slices.Equal(got, want) {

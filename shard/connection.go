@@ -124,7 +124,7 @@ func (ol *ownerLoop) connect(ctx context.Context, url string, s *sink) (*gateway
 	}
 	s.token = sha256.Sum256([]byte(token))
 	return gateway.Dial(ctx, gateway.Options{
-		URL: url, Compression: ol.bot.Compression, Token: token, Sink: s, NetDial: ol.bot.Dial,
+		URL: url, Token: token, Sink: s, NetDial: ol.bot.Dial,
 		Spare: ol.m.spares.of(ol.ref), UserAgent: ol.bot.UserAgent,
 		Seq: func() (int64, bool) {
 			hb := ol.beat.Load()

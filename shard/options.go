@@ -9,7 +9,6 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/discord"
-	"github.com/botnode/botnode/discord/gateway"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/diagnostics/story"
 	"github.com/botnode/botnode/shard/protocol"
@@ -89,8 +88,6 @@ type BotOptions struct {
 	) (page []fsm.MemberCount, next discord.Snowflake, err error)
 	// UserAgent is sent when a gateway connection is opened.
 	UserAgent string
-	// Compression of gateway connections.
-	Compression gateway.Compression
 	// Dial replaces the TCP dial of gateway connections if it is set.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// Handlers run journal entries; nil if the program has none.

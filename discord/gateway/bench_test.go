@@ -38,51 +38,36 @@ type counter struct {
 func (c *counter) Dispatch(e Dispatch) { c.n++; c.bytes += len(e.Data) }
 func (c *counter) Closed(Closure)      {}
 
-// BenchmarkDispatch reads from memory: WebSocket frame, inflate, validate, slice,
+// BenchmarkDispatch reads from memory: WebSocket frame, validate, slice,
 // copy, report. It has no system calls.
 func BenchmarkDispatch(b *testing.B) {
-	for _, comp := range []Compression{None, ZlibStream, ZstdStream} {
-		b.Run("compress="+comp.String(), func(b *testing.B) {
-			var wire bytes.Buffer
-			var d *deflater
-			if comp != None {
-				d = newDeflater(b, comp)
-			}
-			for i := range b.N {
-				msg := messageCreate(i + 1)
-				if d != nil {
-					msg = d.message(b, msg)
-				}
-				wire.Write([]byte{0x82, 126, byte(len(msg) >> 8), byte(len(msg))})
-				wire.Write(msg)
-			}
-			sink := &counter{}
-			inf, err := newInflater(comp, defaultMaxMessage)
-			if err != nil {
-				b.Fatal(err)
-			}
-			nc := replay{r: bytes.NewReader(wire.Bytes())}
-			ws, err := handshakeInMemory(nc)
-			if err != nil {
-				b.Fatal(err)
-			}
-			m := NewMachine(testConfig)
-			m.Step(Moment{}, Input{Kind: InHello, Interval: time.Hour})
-			m.Step(Moment{}, Input{Kind: InResume, Order: []byte{}})
-			m.Step(Moment{}, Input{Kind: InDispatch, Type: discord.EventResumed})
-			c := &Conn{
-				opts: Options{Sink: sink}, ws: ws, rx: newReceiver(ws, inf, defaultMaxMessage),
-				machine: m, sinkSince: never, start: time.Now(), kick: make(chan struct{}, 1),
-			}
-			b.SetBytes(int64(len(messageCreate(1))))
-			b.ReportAllocs()
-			b.ResetTimer()
-			c.read()
-			b.StopTimer()
-			if sink.n != b.N {
-				b.Fatalf("%d of %d", sink.n, b.N)
-			}
-		})
+	var wire bytes.Buffer
+	for i := range b.N {
+		msg := messageCreate(i + 1)
+		wire.Write([]byte{0x82, 126, byte(len(msg) >> 8), byte(len(msg))})
+		wire.Write(msg)
+	}
+	sink := &counter{}
+	nc := replay{r: bytes.NewReader(wire.Bytes())}
+	ws, err := handshakeInMemory(nc)
+	if err != nil {
+		b.Fatal(err)
+	}
+	m := NewMachine(testConfig)
+	m.Step(Moment{}, Input{Kind: InHello, Interval: time.Hour})
+	m.Step(Moment{}, Input{Kind: InResume, Order: []byte{}})
+	m.Step(Moment{}, Input{Kind: InDispatch, Type: discord.EventResumed})
+	c := &Conn{
+		opts: Options{Sink: sink}, ws: ws, rx: &receiver{ws: ws, limit: defaultMaxMessage},
+		machine: m, sinkSince: never, start: time.Now(), kick: make(chan struct{}, 1),
+	}
+	b.SetBytes(int64(len(messageCreate(1))))
+	b.ReportAllocs()
+	b.ResetTimer()
+	c.read()
+	b.StopTimer()
+	if sink.n != b.N {
+		b.Fatalf("%d of %d", sink.n, b.N)
 	}
 }
 

@@ -71,18 +71,13 @@ func Dial(ctx context.Context, o Options) (*Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	inf, err := newInflater(o.Compression, int(o.MaxMessage))
-	if err != nil {
-		return nil, err
-	}
 	ws, err := openWebSocket(ctx, o, addr)
 	if err != nil {
-		inf.close()
 		return nil, err
 	}
 	c := &Conn{
 		opts: o, token: secret(o.Token), log: o.Logger, ws: ws, start: time.Now(),
-		rx: newReceiver(ws, inf, o.MaxMessage),
+		rx: &receiver{ws: ws, limit: o.MaxMessage},
 		machine: NewMachine(Config{
 			HelloTimeout: o.HelloTimeout, ReadyTimeout: o.ReadyTimeout,
 			ResumedTimeout: o.ResumedTimeout, CloseTimeout: o.CloseTimeout,
@@ -107,7 +102,6 @@ func (c *Conn) Run() {
 	close(stop)
 	close(c.over)
 	c.wrote.Wait()
-	c.rx.close()
 	c.apply(Input{Kind: InEnded}, nil)
 }
 

@@ -14,47 +14,40 @@ import (
 	"github.com/botnode/botnode/discord"
 )
 
-func TestSessionInEveryCompression(t *testing.T) {
-	for _, c := range []Compression{None, ZlibStream, ZstdStream} {
-		t.Run("compress="+c.String(), func(t *testing.T) {
-			dialled(t, Options{Compression: c}, func(s *session) {
-				u, _ := url.Parse(s.peer.url)
-				want := url.Values{"v": {"10"}, "encoding": {"json"}}
-				if c != None {
-					want.Set("compress", c.String())
-				}
-				if u.Query().Encode() != want.Encode() {
-					t.Errorf("query %s", u.RawQuery)
-				}
-				s.peer.send(`{"op":10,"d":{"heartbeat_interval":40000}}`)
-				synctest.Wait()
-				s.Identify(Identify{
-					Shard: [2]int{1, 4}, Intents: 513, LargeThreshold: 250, Presence: []byte(`{"status":"dnd"}`),
-				})
-				checkIdentify(t, s.peer.expect(discord.OpIdentify).D)
-				s.peer.event(1, discord.EventReady)
-				s.peer.event(2, "SOMETHING_NEW")
-				s.peer.send(`{"op":77,"d":[1]}`)
-				s.peer.send(`{"op":7,"d":null}`)
-				s.peer.send(`{"op":9,"d":true}`)
-				s.peer.event(900, discord.EventMessageCreate)
-				synctest.Wait()
-				s.peer.close(4009)
-				<-s.done
-				want2 := []string{
-					"hello 40s", `1 READY {"n":1}`, `2 SOMETHING_NEW {"n":2}`, "op 77 [1]", "reconnect",
-					"invalid true", `900 MESSAGE_CREATE {"n":900}`, "closed",
-				}
-				if got := s.sink.got(); !slices.Equal(got, want2) {
-					t.Errorf("got  %q\nwant %q", got, want2)
-				}
-				got := s.sink.closure(t)
-				if got.Code != 4009 || got.Cause != CauseCloseFrame || got.Verdict != discord.VerdictNewSession {
-					t.Errorf("closure %+v", got)
-				}
-			})
+func TestSessionFromHelloToClose(t *testing.T) {
+	dialled(t, Options{}, func(s *session) {
+		u, _ := url.Parse(s.peer.url)
+		want := url.Values{"v": {"10"}, "encoding": {"json"}}
+		if u.Query().Encode() != want.Encode() {
+			t.Errorf("query %s", u.RawQuery)
+		}
+		s.peer.send(`{"op":10,"d":{"heartbeat_interval":40000}}`)
+		synctest.Wait()
+		s.Identify(Identify{
+			Shard: [2]int{1, 4}, Intents: 513, LargeThreshold: 250, Presence: []byte(`{"status":"dnd"}`),
 		})
-	}
+		checkIdentify(t, s.peer.expect(discord.OpIdentify).D)
+		s.peer.event(1, discord.EventReady)
+		s.peer.event(2, "SOMETHING_NEW")
+		s.peer.send(`{"op":77,"d":[1]}`)
+		s.peer.send(`{"op":7,"d":null}`)
+		s.peer.send(`{"op":9,"d":true}`)
+		s.peer.event(900, discord.EventMessageCreate)
+		synctest.Wait()
+		s.peer.close(4009)
+		<-s.done
+		want2 := []string{
+			"hello 40s", `1 READY {"n":1}`, `2 SOMETHING_NEW {"n":2}`, "op 77 [1]", "reconnect",
+			"invalid true", `900 MESSAGE_CREATE {"n":900}`, "closed",
+		}
+		if got := s.sink.got(); !slices.Equal(got, want2) {
+			t.Errorf("got  %q\nwant %q", got, want2)
+		}
+		got := s.sink.closure(t)
+		if got.Code != 4009 || got.Cause != CauseCloseFrame || got.Verdict != discord.VerdictNewSession {
+			t.Errorf("closure %+v", got)
+		}
+	})
 }
 
 func checkIdentify(t *testing.T, d []byte) {

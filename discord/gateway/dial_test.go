@@ -17,13 +17,12 @@ import (
 
 func TestDialRefuses(t *testing.T) {
 	for name, o := range map[string]Options{
-		"no sink":        {URL: "ws://h", Token: "x"},
-		"no token":       {URL: "ws://h", Sink: &recorder{}},
-		"http":           {URL: "http://h", Token: "x", Sink: &recorder{}},
-		"no host":        {URL: "wss:///", Token: "x", Sink: &recorder{}},
-		"no url":         {Token: "x", Sink: &recorder{}},
-		"max message":    {URL: "ws://h", Token: "x", Sink: &recorder{}, MaxMessage: -1},
-		"no compression": {URL: "ws://h", Token: "x", Sink: &recorder{}, Compression: 9},
+		"no sink":     {URL: "ws://h", Token: "x"},
+		"no token":    {URL: "ws://h", Sink: &recorder{}},
+		"http":        {URL: "http://h", Token: "x", Sink: &recorder{}},
+		"no host":     {URL: "wss:///", Token: "x", Sink: &recorder{}},
+		"no url":      {Token: "x", Sink: &recorder{}},
+		"max message": {URL: "ws://h", Token: "x", Sink: &recorder{}, MaxMessage: -1},
 	} {
 		o.NetDial = func(context.Context, string, string) (net.Conn, error) {
 			t.Errorf("%s: dialled", name)
@@ -38,14 +37,13 @@ func TestDialRefuses(t *testing.T) {
 func TestAddress(t *testing.T) {
 	for _, tt := range []struct {
 		url  string
-		c    Compression
 		want string
 	}{
-		{"wss://gateway.discord.gg", None, "wss://gateway.discord.gg/?encoding=json&v=10"},
-		{"wss://gateway.discord.gg/?v=9&encoding=etf&compress=zlib-stream", None, "wss://gateway.discord.gg/?encoding=json&v=10"},
-		{"ws://127.0.0.1:80/a?x=1#f", ZstdStream, "ws://127.0.0.1:80/a?compress=zstd-stream&encoding=json&v=10&x=1"},
+		{"wss://gateway.discord.gg", "wss://gateway.discord.gg/?encoding=json&v=10"},
+		{"wss://gateway.discord.gg/?v=9&encoding=etf&compress=zlib-stream", "wss://gateway.discord.gg/?encoding=json&v=10"},
+		{"ws://127.0.0.1:80/a?x=1#f", "ws://127.0.0.1:80/a?encoding=json&v=10&x=1"},
 	} {
-		got, err := Options{URL: tt.url, Compression: tt.c}.address()
+		got, err := Options{URL: tt.url}.address()
 		if err != nil || got != tt.want {
 			t.Errorf("%s: %s, %v", tt.url, got, err)
 		}

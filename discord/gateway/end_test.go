@@ -72,20 +72,16 @@ func TestAReceivedCloseIsNotEchoed(t *testing.T) {
 func TestBadInputEndsTheConnectionNotTheProcess(t *testing.T) {
 	tests := []struct {
 		cause string
-		c     Compression
 		send  func(p *peer)
 	}{
-		{CauseMalformed, None, func(p *peer) { p.send(`{"op":0,"s":7,"t":"X","d":{"a":}}`) }},
-		{CauseMalformed, ZstdStream, func(p *peer) { p.send(`{"op":0,"t":"X","d":1}`) }},
-		{CauseTooBig, None, func(p *peer) { p.send(strings.Repeat(" ", 1<<20+1)) }},
-		{CauseTooBig, ZlibStream, func(p *peer) { p.send(strings.Repeat(" ", 1<<20+1)) }},
-		{CauseBadStream, ZlibStream, func(p *peer) { p.out <- []byte("nonsense\x00\x00\xff\xff") }},
-		{CauseBadStream, ZstdStream, func(p *peer) { p.out <- []byte("nonsense") }},
-		{CauseLost, None, func(p *peer) { _ = p.ws.NetConn().Close() }},
+		{CauseMalformed, func(p *peer) { p.send(`{"op":0,"s":7,"t":"X","d":{"a":}}`) }},
+		{CauseMalformed, func(p *peer) { p.send(`{"op":0,"t":"X","d":1}`) }},
+		{CauseTooBig, func(p *peer) { p.send(strings.Repeat(" ", 1<<20+1)) }},
+		{CauseLost, func(p *peer) { _ = p.ws.NetConn().Close() }},
 	}
 	for _, tt := range tests {
-		t.Run(tt.cause+tt.c.String(), func(t *testing.T) {
-			dialled(t, Options{Compression: tt.c, MaxMessage: 1 << 20}, func(s *session) {
+		t.Run(tt.cause, func(t *testing.T) {
+			dialled(t, Options{MaxMessage: 1 << 20}, func(s *session) {
 				s.live()
 				tt.send(s.peer)
 				<-s.done

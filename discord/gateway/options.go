@@ -20,8 +20,6 @@ import (
 type Options struct {
 	// URL is wss://host or ws://host; its query is completed by Dial.
 	URL string
-	// Compression is asked of Discord in the query.
-	Compression Compression
 	// Token authenticates IDENTIFY and RESUME. It is in no log and no error.
 	Token string
 	// Seq returns the committed sequence number, which heartbeats carry; if ok is false they carry null.
@@ -45,7 +43,7 @@ type Options struct {
 	// HandshakeTimeout bounds Dial. Default 15 s.
 	HandshakeTimeout time.Duration
 
-	// MaxMessage bounds a decoded message. Default 64 MiB.
+	// MaxMessage bounds a message. Default 64 MiB.
 	MaxMessage int64
 	// NetDial replaces the TCP dial; for tests and proxies.
 	NetDial func(ctx context.Context, network, addr string) (net.Conn, error)
@@ -141,9 +139,6 @@ func (o Options) address() (string, error) {
 	q.Set("v", "10")
 	q.Set("encoding", "json")
 	q.Del("compress")
-	if c := o.Compression.String(); c != "" {
-		q.Set("compress", c)
-	}
 	u.RawQuery = q.Encode()
 	u.Fragment = ""
 	u.User = nil

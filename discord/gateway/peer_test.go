@@ -28,7 +28,6 @@ const testToken = "MTk4NjIyNDgzNDcxOTI1MjQ4.secret"
 type peer struct {
 	t    *testing.T
 	ws   *websocket.Conn
-	def  *deflater // nil for plain
 	url  string
 	out  chan []byte
 	done sync.WaitGroup
@@ -74,11 +73,7 @@ func (p *peer) serve() {
 	p.ws.SetCloseHandler(func(int, string) error { return nil })
 	p.done.Go(func() {
 		for b := range p.out {
-			kind := websocket.TextMessage
-			if p.def != nil {
-				kind = websocket.BinaryMessage
-			}
-			_ = p.ws.WriteMessage(kind, b) // a client that is gone is no fault
+			_ = p.ws.WriteMessage(websocket.TextMessage, b) // a client that is gone is no fault
 		}
 	})
 	p.done.Go(func() {
@@ -98,15 +93,8 @@ func (p *peer) serve() {
 	})
 }
 
-// send queues a payload, compressed if the connection is.
-func (p *peer) send(payload string) { p.sendRaw([]byte(payload)) }
-
-func (p *peer) sendRaw(b []byte) {
-	if p.def != nil {
-		b = p.def.message(p.t, b)
-	}
-	p.out <- b
-}
+// send queues a payload.
+func (p *peer) send(payload string) { p.out <- []byte(payload) }
 
 func (p *peer) event(s int, name string) {
 	p.send(fmt.Sprintf(`{"op":0,"s":%d,"t":%q,"d":{"n":%d}}`, s, name, s))
@@ -224,9 +212,6 @@ func dialPipe(t *testing.T, o Options) *session {
 	t.Helper()
 	client, server := net.Pipe()
 	p := &peer{t: t, out: make(chan []byte, 5000), in: make(chan sent, 5000)}
-	if o.Compression != None {
-		p.def = newDeflater(t, o.Compression)
-	}
 	s := &session{peer: p, sink: &recorder{}, done: make(chan struct{})}
 	o.URL, o.Token = "ws://127.0.0.1:1", testToken
 	if o.Sink == nil {
@@ -261,7 +246,7 @@ func (p *peer) answer() (beats func() []sent) {
 	p.done.Go(func() {
 		for s := range p.in {
 			if s.Op == discord.OpHeartbeat {
-				p.out <- p.ackFrame()
+				p.out <- []byte(`{"op":11}`)
 			}
 			mu.Lock()
 			all = append(all, s)
@@ -273,11 +258,4 @@ func (p *peer) answer() (beats func() []sent) {
 		defer mu.Unlock()
 		return append([]sent(nil), all...)
 	}
-}
-
-func (p *peer) ackFrame() []byte {
-	if p.def != nil {
-		panic("answer is for plain connections")
-	}
-	return []byte(`{"op":11}`)
 }

@@ -10,37 +10,30 @@ import (
 	"github.com/botnode/botnode/internal/base/bigbuf"
 )
 
-// receiver reads gateway messages into buffers that it reuses.
+// ErrTooBig means that a message is larger than Options.MaxMessage.
+var ErrTooBig = errors.New("message too big")
+
+// keepCapacity is the size above which a buffer is released after use.
+const keepCapacity = 1 << 20
+
+// receiver reads gateway messages into a buffer that it reuses.
 type receiver struct {
 	ws    *websocket.Conn
-	inf   inflater
 	limit int64
 	buf   []byte
 	arena arena
 }
 
-func newReceiver(ws *websocket.Conn, inf inflater, limit int64) *receiver {
-	return &receiver{ws: ws, inf: inf, limit: limit}
-}
-
-func (r *receiver) close() { r.inf.close() }
-
 // next returns the next gateway message, which is valid until the following call.
 func (r *receiver) next() ([]byte, error) {
 	for {
-		kind, src, err := r.ws.NextReader()
+		_, src, err := r.ws.NextReader()
 		if err != nil {
 			return nil, err
 		}
 		p, err := r.readMessage(src)
 		if err != nil {
 			return nil, err
-		}
-		// Compressed messages are binary; a text message is uncompressed.
-		if kind == websocket.BinaryMessage {
-			if p, err = r.inf.inflate(p); err != nil {
-				return nil, err
-			}
 		}
 		if len(p) > 0 {
 			return p, nil
@@ -51,7 +44,10 @@ func (r *receiver) next() ([]byte, error) {
 // readMessage reads one WebSocket message. The buffer grows by what has arrived, never
 // by what a header announces.
 func (r *receiver) readMessage(src io.Reader) ([]byte, error) {
-	r.buf = recycle(r.buf)
+	if cap(r.buf) > keepCapacity {
+		r.buf = nil
+	}
+	r.buf = r.buf[:0]
 	for {
 		if len(r.buf) == cap(r.buf) {
 			r.buf = bigbuf.Grow(r.buf, max(4096, len(r.buf)))
@@ -92,8 +88,6 @@ func readClosure(err error) Closure {
 	switch {
 	case errors.Is(err, ErrTooBig), errors.Is(err, websocket.ErrReadLimit):
 		return Closure{Cause: CauseTooBig, Err: err}
-	case errors.Is(err, ErrStream):
-		return Closure{Cause: CauseBadStream, Err: err}
 	case errors.As(err, &ce) && ce.Code != websocket.CloseAbnormalClosure:
 		code := discord.CloseCode(ce.Code)
 		return Closure{Code: code, Cause: CauseCloseFrame, Err: err, Verdict: code.Verdict()}

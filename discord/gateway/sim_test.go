@@ -70,47 +70,45 @@ func simulate(t *testing.T, o sim.Options) simulator {
 // TestAgainstTheSimulator identifies, is dropped in the middle of a stream, and
 // resumes; nothing may be missing or doubled.
 func TestAgainstTheSimulator(t *testing.T) {
-	for _, c := range []gateway.Compression{gateway.None, gateway.ZlibStream, gateway.ZstdStream} {
-		simtest.Sub(t, "compress="+c.String(), func(t *testing.T) {
-			srv := simulate(t, sim.Options{Guilds: 3, ReplayBuffer: -1})
-			const changes = 400
-			var sid, url string
-			last := int64(0)
+	simtest.Run(t, func(t *testing.T) {
+		srv := simulate(t, sim.Options{Guilds: 3, ReplayBuffer: -1})
+		const changes = 400
+		var sid, url string
+		last := int64(0)
 
-			first, end := connect(t, srv, srv.GatewayURL(), srv.Token(), c)
-			first.conn.Identify(gateway.Identify{Shard: [2]int{0, 1}, Intents: discord.IntentsAll})
-			for guilds := 0; guilds < 3; {
-				e := read(t, first.stream, &last)
-				switch e.Type {
-				case discord.EventReady:
-					sid = gjson.GetBytes(e.Data, "session_id").Str
-					url = gjson.GetBytes(e.Data, "resume_gateway_url").Str
-				case discord.EventGuildCreate:
-					guilds++
-				}
+		first, end := connect(t, srv, srv.GatewayURL(), srv.Token())
+		first.conn.Identify(gateway.Identify{Shard: [2]int{0, 1}, Intents: discord.IntentsAll})
+		for guilds := 0; guilds < 3; {
+			e := read(t, first.stream, &last)
+			switch e.Type {
+			case discord.EventReady:
+				sid = gjson.GetBytes(e.Data, "session_id").Str
+				url = gjson.GetBytes(e.Data, "resume_gateway_url").Str
+			case discord.EventGuildCreate:
+				guilds++
 			}
-			if err := srv.Mutate("member", changes); err != nil {
-				t.Fatal(err)
-			}
-			for range changes / 4 {
-				read(t, first.stream, &last)
-			}
-			end()
+		}
+		if err := srv.Mutate("member", changes); err != nil {
+			t.Fatal(err)
+		}
+		for range changes / 4 {
+			read(t, first.stream, &last)
+		}
+		end()
 
-			second, end := connect(t, srv, url, srv.Token(), c)
-			defer end()
-			second.conn.Resume(sid, last)
-			for read(t, second.stream, &last).Type != discord.EventResumed {
-			}
-			if err := srv.Mutate("member", 10); err != nil {
-				t.Fatal(err)
-			}
-			read(t, second.stream, &last)
-			if sum := srv.Ledger().Summary(); sum.IdentifiesOK != 1 {
-				t.Errorf("%d sessions", sum.IdentifiesOK)
-			}
-		})
-	}
+		second, end := connect(t, srv, url, srv.Token())
+		defer end()
+		second.conn.Resume(sid, last)
+		for read(t, second.stream, &last).Type != discord.EventResumed {
+		}
+		if err := srv.Mutate("member", 10); err != nil {
+			t.Fatal(err)
+		}
+		read(t, second.stream, &last)
+		if sum := srv.Ledger().Summary(); sum.IdentifiesOK != 1 {
+			t.Errorf("%d sessions", sum.IdentifiesOK)
+		}
+	})
 }
 
 // read is the next event, which must directly follow the last.
@@ -133,11 +131,11 @@ type connection struct {
 }
 
 // connect dials to HELLO. end drops the connection and waits until it has ended.
-func connect(t *testing.T, srv simulator, url, token string, c gateway.Compression) (connection, func()) {
+func connect(t *testing.T, srv simulator, url, token string) (connection, func()) {
 	t.Helper()
 	s := newStream()
 	conn, err := gateway.Dial(t.Context(), gateway.Options{
-		URL: url, Compression: c, Token: token, Sink: s, NetDial: srv.host.DialContext,
+		URL: url, Token: token, Sink: s, NetDial: srv.host.DialContext,
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -161,7 +159,7 @@ func connect(t *testing.T, srv simulator, url, token string, c gateway.Compressi
 func TestTheSimulatorsVerdicts(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		srv := simulate(t, sim.Options{OneToken: true})
-		wrong, end := connect(t, srv, srv.GatewayURL(), "wrong", gateway.None)
+		wrong, end := connect(t, srv, srv.GatewayURL(), "wrong")
 		defer end()
 		wrong.conn.Identify(gateway.Identify{Shard: [2]int{0, 1}, Intents: 1})
 		if c := <-wrong.stream.closed; c.Code != discord.CloseAuthenticationFailed ||

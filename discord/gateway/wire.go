@@ -82,7 +82,6 @@ const (
 	CauseNoReady       = "no ready"                   // deadline passed
 	CauseNoResumed     = "no resumed"                 // deadline passed
 	CauseMalformed     = "malformed frame"            // not a gateway payload
-	CauseBadStream     = "bad compressed stream"      // zlib or zstd did not accept it
 	CauseTooBig        = "message too big"            // above Options.MaxMessage
 	CauseWrite         = "write failed"               // or took longer than WriteTimeout
 	CauseOrder         = "invalid IDENTIFY or RESUME" // an IDENTIFY or RESUME above 4,096 bytes
