@@ -27,8 +27,7 @@ type Survey struct {
 	// LastAt is when the last entry was proposed, by its leader's clock; zero where only the snapshot is left.
 	LastAt time.Time
 	// Entries up to SnapshotIndex and up to CommittedIndex are known to be committed.
-	SnapshotIndex, SnapshotTerm uint64
-	CommittedIndex              uint64
+	SnapshotIndex, CommittedIndex uint64
 	// Term is the highest term that the node has seen.
 	Term uint64
 	// Servers is the newest configuration, committed or not.
@@ -89,7 +88,6 @@ func (f *Offline) restore(m Machine, s *Survey) error {
 			continue
 		}
 		s.SnapshotIndex = meta.Index
-		s.SnapshotTerm = meta.Term
 		s.LastIndex = meta.Index
 		s.LastTerm = meta.Term
 		s.Servers = servers(meta.Configuration)

@@ -60,7 +60,7 @@ type Done struct {
 	Ranges  []KVRange
 	Writes  []KVChange
 	// Also names further handlers that have finished the entry. That has the effect of a separate Done for each of
-	// them. Only a Done without reads and writes may have Also. See RulesDoneTogether.
+	// them. Only a Done without reads and writes may have Also.
 	Also []string
 	// Link needs RulesChains, unless it is zero.
 	Link Link

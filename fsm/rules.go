@@ -111,20 +111,11 @@ const RulesHoldBots = 7
 // RulesEventDelay are the first rules under which events wait for each other, and a presence may lack its data.
 const RulesEventDelay = 7
 
-// RulesDoneTogether are the first rules under which a Done may name several handlers.
-const RulesDoneTogether = 7
-
 // RulesFiredVersion are the first rules under which a KVWrite may be conditional on a timer that has fired.
 const RulesFiredVersion = 7
 
 // RulesWriteAlso are the first rules under which a KVWrite may change several keys.
 const RulesWriteAlso = 8
-
-// RulesFewHeartbeats are the first rules whose nodes all wait long enough for a leader that leaves heartbeats out.
-const RulesFewHeartbeats = 7
-
-// RulesMatchByContent are the first rules whose nodes all can name a worker's requests by what they contain.
-const RulesMatchByContent = 8
 
 // RulesEraseNames are the first rules under which an erasure also takes a user's names, stale members, direct messages
 // to the user, and events that others have caused.
@@ -155,10 +146,6 @@ const RulesReleaseCommand = 10
 // RulesSharedWait are the first rules under which the parts of a worker share one limit for their quiet moments.
 const RulesSharedWait = 10
 
-// RulesNewFileLinks are the first rules whose nodes all know that the working directory may have links to files that
-// the bot has created in a release.
-const RulesNewFileLinks = 10
-
 // RulesSavedFiles are the first rules under which the files that a migration or a put replaces are kept, and a put may
 // replace whole paths.
 const RulesSavedFiles = 10
@@ -177,17 +164,8 @@ const RulesLeftOut = 11
 // RulesLostCopies are the first rules under which a copy that was lost with its node is told apart from a crash.
 const RulesLostCopies = 11
 
-// RulesUnanswered are the first rules whose nodes all know the message that says that the bot didn't respond.
-const RulesUnanswered = 11
-
-// RulesSkippedClicks are the first rules whose nodes all mark the record of a deferred click that they have run.
-const RulesSkippedClicks = 12
-
 // RulesOutdated are the first rules under which a node can be marked as outdated.
 const RulesOutdated = 12
-
-// RulesWorkerWait are the first rules under which a silent node keeps its worker for longer than its shards.
-const RulesWorkerWait = 12
 
 // RulesOrderedUpdates are the first rules whose nodes all keep the record of a message's announced updates.
 const RulesOrderedUpdates = 13

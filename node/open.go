@@ -178,7 +178,7 @@ func (n *Node) makeManager() {
 		FollowWorker: n.followWorker,
 		SyncNodes:    n.o.SyncNodes, SyncTimeout: n.o.SyncTimeout, DelayIdentify: n.awaitsIntents, Hide: n.Hide,
 		Wall: n.Wall, Clock: n.Now, Reached: (&clockView{n: n}).reached, RequireIntents: n.o.RequireIntents,
-		RenewSilent: n.o.RenewSilent, MaxBacklog: n.o.MaxBacklog, OnFull: n.backlog.full, Slots: n.o.Workers,
+		RenewSilent: n.o.RenewSilent, MaxBacklog: n.o.MaxBacklog, OnFull: n.backlog.full,
 		HandlerTimeout: n.o.HandlerTimeout, Metrics: n.o.Metrics, Observer: n.recorder, Logger: n.log,
 		Stories: n.record, StoryText: n.o.Stories.Text, Stopped: n.peers.Stopped, Linked: n.peers.Linked,
 		CapturesCrashes: n.o.CaptureCrashes,

@@ -182,9 +182,7 @@ type Options struct {
 	// RequireIntents stops a shard of this node if Discord takes a privileged intent away.
 	RequireIntents bool
 	// NoRoutePauses sends each request, however often Discord has refused its route, and waits for any slow mode.
-	NoRoutePauses bool
-	// Workers bounds the concurrent runs of one handler; 0 for the default.
-	Workers        int
+	NoRoutePauses  bool
 	HandlerTimeout time.Duration
 	// StopTimeout bounds how long Stop waits for shards to move away.
 	StopTimeout time.Duration

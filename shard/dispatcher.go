@@ -80,9 +80,6 @@ func newDispatcher(m *Manager) *dispatcher {
 		d.proposeAcks()
 		d.mail.notify()
 	}
-	if m.o.Slots > 0 {
-		d.lanes.Slots = m.o.Slots
-	}
 	d.lanes.Order = func(e *fsm.Entry, handler string) protocol.Order { return m.policyFor(e, handler).Order }
 	d.lanes.Harmless = func(bot, handler string) bool { return m.policy(bot, handler).Harmless }
 	d.lanes.Linked = m.o.Linked

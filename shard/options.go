@@ -124,8 +124,6 @@ type Options struct {
 	// known. On a node it is a time that a majority of the nodes' clocks has reached, so t may lie behind the true
 	// time. sure says that it doesn't: t can be taken for the true time. If Reached is nil, Clock is used.
 	Reached func() (t time.Time, sure bool)
-	// Slots bounds the concurrent runs of one handler. Default 1,024.
-	Slots int
 	// HandlerTimeout bounds one handler. Default 30 s.
 	HandlerTimeout time.Duration
 	// MaxBacklog bounds the bytes that the bots' pending events and dead letters may take in memory. Above it nothing

@@ -32,9 +32,8 @@ const (
 
 // Authority is a cluster's certificate authority, which signs the certificates of the cluster's nodes.
 type Authority struct {
-	Epoch uint64 // epoch of the secret that seals the key
-	Cert  *x509.Certificate
-	key   *ecdsa.PrivateKey
+	Cert *x509.Certificate
+	key  *ecdsa.PrivateKey
 }
 
 // sealAuthority is the purpose for which an authority's key is sealed.
@@ -58,7 +57,7 @@ func NewAuthority(clusterID string, epoch uint64, now time.Time) (*Authority, er
 		return nil, err
 	}
 	cert, err := x509.ParseCertificate(der)
-	return &Authority{Epoch: epoch, Cert: cert, key: key}, err
+	return &Authority{Cert: cert, key: key}, err
 }
 
 // OpenAuthority rebuilds an authority from its replicated certificate and sealed key.
@@ -75,7 +74,7 @@ func OpenAuthority(s Secret, cert, sealedKey []byte) (*Authority, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cluster CA: %w", err)
 	}
-	return &Authority{Epoch: s.Epoch, Cert: c, key: key}, nil
+	return &Authority{Cert: c, key: key}, nil
 }
 
 // SealKey seals the authority's key under the secret of its epoch.

@@ -56,23 +56,11 @@ func saveBackup(
 ) (h backupfile.Header, n int64, err error) {
 	err = terminal.WriteFile(path, force, func(f *os.File) error {
 		if n, err = c.SaveSnapshot(ctx, f); err == nil {
-			h, err = verifyChecksums(f) // only the file's checksums show that the download is complete
+			h, err = backupfile.Verify(f) // only the file's checksums show that the download is complete
 		}
 		return err
 	})
 	return h, n, err
-}
-
-// verifyChecksums checks the checksums of a backup.
-func verifyChecksums(f io.ReadSeeker) (h backupfile.Header, err error) {
-	if _, err := f.Seek(0, io.SeekStart); err != nil {
-		return h, err
-	}
-	r, err := backupfile.NewReader(f, nil)
-	if err != nil {
-		return h, err
-	}
-	return r.Header, r.Verify()
 }
 
 // DecryptToTemp decrypts a backup into a temporary file that disappears when it is closed. The backup is decrypted here

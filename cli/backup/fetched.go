@@ -50,7 +50,7 @@ func downloadBackup(write func(io.Writer) error) (*fetchedBackup, error) {
 func checkBackup(file io.ReadSeekCloser) (*fetchedBackup, error) {
 	f := &fetchedBackup{file: file}
 	var err error
-	if f.Header, err = verifyChecksums(file); err == nil {
+	if f.Header, err = backupfile.Verify(file); err == nil {
 		f.size, err = file.Seek(0, io.SeekEnd)
 	}
 	if err != nil {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"os/signal"
 	"time"
 
@@ -69,8 +68,9 @@ application that hasn't enabled them.`,
 			out := stoppingWriter{cmd.OutOrStdout(), stop}
 			return Run(ctx, Options{
 				Program: program, Stdin: cmd.InOrStdin(), Stdout: out, Stderr: cmd.ErrOrStderr(),
-				Prompt: isTerminal(cmd.InOrStdin()), Timeout: 30 * time.Second, Proxy: addr, NewApplication: fresh,
-				Command: command,
+				Prompt: terminal.IsTerminal(cmd.InOrStdin()), Timeout: 30 * time.Second, Proxy: addr,
+				NewApplication: fresh,
+				Command:        command,
 			})
 		},
 	}
@@ -99,15 +99,6 @@ func (s stoppingWriter) Write(b []byte) (int, error) {
 // noHandlers is the program of a node whose worker is the bot. The worker adds the intents that it needs.
 func noHandlers() cli.Program {
 	return cli.Program{Program: node.Program{Intents: discord.IntentsDefault}}
-}
-
-func isTerminal(r io.Reader) bool {
-	f, ok := r.(*os.File)
-	if !ok {
-		return false
-	}
-	info, err := f.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }
 
 // Options configure Run. Prompt, Proxy, NewApplication and Command may be left out.

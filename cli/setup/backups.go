@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"os"
@@ -71,7 +70,7 @@ func SaveBackup(
 		if _, err := client.SaveSnapshotFor(ctx, occasion, f); err != nil {
 			return "", err
 		}
-		saved, err = verified(f)
+		saved, err = backupfile.Verify(f)
 		return saved.FileName(), err
 	})
 	if err != nil {
@@ -142,18 +141,6 @@ func addKey(file, key string) error {
 	}
 	text := strings.Join(append(keys, key), "\n") + "\n"
 	return durable.WriteFile(filepath.Dir(file), filepath.Base(file), []byte(text))
-}
-
-// verified checks a whole backup, and returns its header.
-func verified(f io.ReadSeeker) (backupfile.Header, error) {
-	if _, err := f.Seek(0, io.SeekStart); err != nil {
-		return backupfile.Header{}, err
-	}
-	reader, err := backupfile.NewReader(f, nil)
-	if err != nil {
-		return backupfile.Header{}, err
-	}
-	return reader.Header, reader.Verify()
 }
 
 // backupsIn returns the names of a cluster's backups in a folder, the newest first.

@@ -259,7 +259,7 @@ func (r *run) openFile(name, where string) (*backup, error) {
 // open verifies a backup, decrypts it, and reads its state.
 func (r *run) open(file io.ReadSeeker, where string) (b *backup, err error) {
 	b = &backup{where: where}
-	if b.Header, err = verified(file); err != nil {
+	if b.Header, err = backupfile.Verify(file); err != nil {
 		return nil, err
 	}
 	if b.bytes, err = file.Seek(0, io.SeekEnd); err != nil {

@@ -26,9 +26,9 @@ func NewStyle(w io.Writer, lookup func(string) (string, bool)) Style {
 	return Style{On: IsTerminal(w)}
 }
 
-// IsTerminal reports whether w is a terminal.
-func IsTerminal(w io.Writer) bool {
-	f, ok := w.(*os.File)
+// IsTerminal reports whether an input or an output is a terminal.
+func IsTerminal(stream any) bool {
+	f, ok := stream.(*os.File)
 	if !ok {
 		return false
 	}

@@ -146,16 +146,6 @@ func TestDeadlineIsKnownToBeTooShort(t *testing.T) {
 	})
 }
 
-func TestMaxWaitBoundsRequestsWithoutDeadline(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		rt, _ := scripted(t, Options{MaxWait: time.Second}, status(200, bucketHeaders("0")))
-		mustSend(t, rt, "GET", "/channels/1/x")
-		if _, err := send(t.Context(), rt, "GET", "/channels/1/x", ""); !errors.Is(err, ErrRateLimited) {
-			t.Errorf("got %v", err)
-		}
-	})
-}
-
 func TestFirstInFirstOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const route = "/channels/1/messages/2/reactions/"

@@ -167,9 +167,6 @@ func (c *call) acquire() (Permit, error) {
 	}
 	until := waitUntil(ctx)
 	wait := time.Duration(0)
-	if _, ok := ctx.Deadline(); !ok && until.IsZero() && t.opts.MaxWait > 0 {
-		until = time.Now().Add(t.opts.MaxWait)
-	}
 	if !until.IsZero() {
 		var cancel context.CancelFunc
 		wait = max(time.Until(until), time.Millisecond)

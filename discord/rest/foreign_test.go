@@ -18,7 +18,7 @@ import (
 func TestWaitUntil(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		full := map[string]string{"X-RateLimit-Bucket": "b", "X-RateLimit-Limit": "1", "X-RateLimit-Remaining": "0", "X-RateLimit-Reset-After": "10"}
-		rt, s := scripted(t, Options{MaxWait: time.Millisecond}, status(200, full), status(429, limitedBy("user", "3")), status(200, nil))
+		rt, s := scripted(t, Options{}, status(200, full), status(429, limitedBy("user", "3")), status(200, nil))
 		mustSend(t, rt, "GET", channel(1, ""))
 		begun := time.Now()
 		soon := WithWaitUntil(t.Context(), begun.Add(9*time.Second))

@@ -175,7 +175,7 @@ func TestUnknownWebhookIsNotUsedAgain(t *testing.T) {
 func TestOptionsAreChecked(t *testing.T) {
 	for _, o := range []Options{
 		{BaseURL: "ftp://x"}, {BaseURL: "http://"}, {BaseURL: "http://u:p@h"}, {BaseURL: "http://h\x00"},
-		{GlobalPerSecond: -1}, {InvalidLimit: 10_000}, {InvalidLimit: -1}, {MaxWait: -1},
+		{GlobalPerSecond: -1}, {InvalidLimit: 10_000}, {InvalidLimit: -1},
 	} {
 		if _, err := New(o); err == nil {
 			t.Errorf("%+v passed", o)

@@ -43,8 +43,6 @@ type Options struct {
 	// MaxRetries is how often a repeatable request is retried after a 5xx or a broken connection; by
 	// default 3, and never if negative.
 	MaxRetries int
-	// MaxWait bounds how long a request waits for limits if its context has no deadline. Zero: no bound.
-	MaxWait time.Duration
 	// InvalidLimit is the count of invalid requests in ten minutes at which
 	// requests stop; by default DefaultInvalidLimit. Answers to interactions stop later.
 	InvalidLimit int
@@ -120,9 +118,6 @@ func (o Options) validate() (*url.URL, error) {
 	}
 	if o.InvalidLimit < 1 || o.InvalidLimit >= invalidPerWindow {
 		errs = append(errs, fmt.Errorf("the limit on invalid requests must be between 1 and %d", invalidPerWindow-1))
-	}
-	if o.MaxWait < 0 {
-		errs = append(errs, errors.New("the maximum wait for a rate limit must not be negative"))
 	}
 	if err := errors.Join(errs...); err != nil {
 		return nil, fmt.Errorf("rest: %w", err)

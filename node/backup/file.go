@@ -78,7 +78,6 @@ func (u unsealed) Read(b []byte) (int, error) {
 // Backup is a backup that has been read and verified.
 type Backup struct {
 	Header backupfile.Header
-	Size   uint64 // payload size
 	State  *fsm.State
 	Index  uint64
 }
@@ -130,7 +129,7 @@ func decode(from io.Reader, unseal backupfile.Unseal, room memoryBudget, readSna
 	if err != nil {
 		return nil, err
 	}
-	return &Backup{Header: r.Header, Size: r.Size(), State: s, Index: index}, nil
+	return &Backup{Header: r.Header, State: s, Index: index}, nil
 }
 
 // backupErr translates an error of reading a backup into an error of package admin.

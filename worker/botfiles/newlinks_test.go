@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/worker"
 )
 
@@ -207,17 +206,6 @@ func TestTheOwnerHasLinkedAFolderOfTheReleaseHimself(t *testing.T) {
 	b.shows("data@")
 	end()
 	b.has(resolve(b.home+"/data"), "bot.db=d")
-}
-
-// olderCluster is a cluster whose rules are held.
-type olderCluster struct{ worker.Cluster }
-
-func (c olderCluster) View(f func(*fsm.State)) uint64 {
-	return c.Cluster.View(func(s *fsm.State) {
-		held := *s
-		held.Rules = fsm.RulesNewFileLinks - 1
-		f(&held)
-	})
 }
 
 func TestAnUnchangedFolderIsNotRead(t *testing.T) {

@@ -193,3 +193,15 @@ func IsBackup(path string) bool {
 	_, err = io.ReadFull(f, lead)
 	return err == nil && string(lead) == magic
 }
+
+// Verify checks the checksums of a whole backup from its start, and returns its header. It needs no key.
+func Verify(f io.ReadSeeker) (Header, error) {
+	if _, err := f.Seek(0, io.SeekStart); err != nil {
+		return Header{}, err
+	}
+	r, err := NewReader(f, nil)
+	if err != nil {
+		return Header{}, err
+	}
+	return r.Header, r.Verify()
+}
