@@ -80,7 +80,7 @@ func TestDefaultIntentsAreWhatHandlersNeed(t *testing.T) {
 	if err := config.SetKeys(input.BotConfig{Config: &c, Needed: a.start.Needed("default")}, []string{"intents=default"}); err != nil || discord.Intents(c.Intents) != want {
 		t.Errorf("config set: %v, %v", discord.Intents(c.Intents), err)
 	}
-	if shown := fmt.Sprint(config.ConfigLines(c)); !strings.Contains(shown, "message_content") {
+	if shown := fmt.Sprint(config.Lines(c)); !strings.Contains(shown, "message_content") {
 		t.Errorf("config show: %s", shown)
 	}
 }

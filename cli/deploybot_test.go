@@ -58,11 +58,11 @@ func TestADeployWithAnotherBotsTokenAsks(t *testing.T) {
 		var out strings.Builder
 		a := newApp(Options{Stdout: &out, Stderr: &out, LookupEnv: vars})
 		a.Target.BotFolder = tt.dir
-		plan := deploy.DeployPlan{Printer: a.Printer}
+		plan := deploy.Plan{Printer: a.Printer}
 		if tt.typed != "" {
 			plan.Answers = bufio.NewReader(strings.NewReader(tt.typed))
 		}
-		err := deploy.DeployCommands{Caller: a.Caller}.ConfirmBot(t.Context(), &api.Client{BaseURL: node.URL}, &plan, tt.yes)
+		err := deploy.CodeCommands{Caller: a.Caller}.ConfirmBot(t.Context(), &api.Client{BaseURL: node.URL}, &plan, tt.yes)
 		said := fmt.Sprint(out.String(), err, errs.Hint(err))
 		if (err != nil) != tt.refused || !strings.Contains(said, tt.says) || strings.Contains(said, ".Secret.") {
 			t.Errorf("step %d: %s", i, said)

@@ -42,7 +42,7 @@ func TestFirstDeployAsks(t *testing.T) {
 		{typed: "y\ny\n", list: served, want: "false [] false", says: "the release has no dist"},
 	} {
 		var out strings.Builder
-		p := deploy.DeployPlan{
+		p := deploy.Plan{
 			Printer: newApp(Options{Stdout: &out, Stderr: &out}).Printer, Packed: packed, List: &tt.list,
 			Answers: bufio.NewReader(strings.NewReader(tt.typed)), Options: &api.DeployOptions{},
 		}

@@ -261,7 +261,7 @@ func (a *app) localBotToken() (string, error) {
 }
 
 func (a *app) confirmPlan(ctx context.Context) error {
-	asker := deploy.DeployPlan{Printer: a.Printer, Answers: deploy.Answers(a.Caller)}
+	asker := deploy.Plan{Printer: a.Printer, Answers: deploy.Answers(a.Caller)}
 	yes, answered := asker.Ask(ctx, "Go on?")
 	switch {
 	case !answered:

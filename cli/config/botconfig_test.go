@@ -11,7 +11,7 @@ import (
 
 // TestRowsHaveTheDefaultsInForce compares them with the flags, and with the fields of a new configuration.
 func TestRowsHaveTheDefaultsInForce(t *testing.T) {
-	for _, line := range ConfigLines(fsm.DefaultConfig()) {
+	for _, line := range Lines(fsm.DefaultConfig()) {
 		if row, _ := setting.Find(line.key); row.Default != line.value && row.Key != "intents" {
 			t.Errorf("%s is %s by default, but its row says %s", line.key, line.value, row.Default)
 		}

@@ -141,7 +141,7 @@ func (a configCommands) show(b api.BotConfig) {
 	}
 	a.Printf("%s\nbots:\n  %s:\n", a.Style.Dim(fmt.Sprintf("# revision %d", b.Revision)), input.YamlText(b.Bot))
 	nested := false
-	for _, l := range ConfigLines(c) {
+	for _, l := range Lines(c) {
 		kind, ok := strings.CutPrefix(l.key, cachePrefix)
 		if ok && !nested {
 			a.Printf("    caches:\n")
@@ -271,7 +271,7 @@ func (a configCommands) diff(now api.BotConfig, change func(*fsm.Config) error) 
 	if err != nil {
 		return nil, err
 	}
-	before := ConfigLines(c)
+	before := Lines(c)
 	hadParts := c.WorkerParts != ""
 	if err := change(&c); err != nil {
 		return nil, err
@@ -279,7 +279,7 @@ func (a configCommands) diff(now api.BotConfig, change func(*fsm.Config) error) 
 	if err := admin.CheckConfig(&c); err != nil {
 		return nil, &terminal.UsageError{Err: err}
 	}
-	if !a.printDiff(before, ConfigLines(c)) {
+	if !a.printDiff(before, Lines(c)) {
 		return nil, nil
 	}
 	if !hadParts && c.WorkerParts != "" {
@@ -296,7 +296,7 @@ func (a configCommands) warnOfHome(placement string) {
 }
 
 // printDiff prints the keys that differ, and how each change takes effect. It reports whether any key differs.
-func (a configCommands) printDiff(before, after []configLine) bool {
+func (a configCommands) printDiff(before, after []Line) bool {
 	old := make(map[string]string)
 	next := make(map[string]string)
 	for _, l := range before {

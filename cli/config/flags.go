@@ -76,7 +76,7 @@ func settingsInForce(ctx context.Context, client *api.Client, keys []string) ([]
 	if i := slices.IndexFunc(st.Bots, func(b api.Bot) bool { return b.Name == now.Bot }); i >= 0 {
 		all = st.Bots[i].Settings
 	}
-	for _, line := range ConfigLines(config) {
+	for _, line := range Lines(config) {
 		if !slices.ContainsFunc(all, func(s api.Setting) bool { return s.Key == line.key }) {
 			all = append(all, api.Setting{Key: line.key, Value: line.value})
 		}

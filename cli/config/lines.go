@@ -14,14 +14,14 @@ import (
 	"github.com/botnode/botnode/worker/link"
 )
 
-// configLine is a key of a bot's section with its value. Each kind of cache has its own key.
-type configLine struct{ key, value string }
+// Line is a key of a bot's section with its value. Each kind of cache has its own key.
+type Line struct{ key, value string }
 
-func (l configLine) String() string { return l.key + ": " + l.value }
+func (l Line) String() string { return l.key + ": " + l.value }
 
-// ConfigLines writes a configuration as the lines of a bot's section.
-func ConfigLines(c fsm.Config) []configLine {
-	lines := []configLine{
+// Lines writes a configuration as the lines of a bot's section.
+func Lines(c fsm.Config) []Line {
+	lines := []Line{
 		{"discord_api", c.API},
 		{"intents", input.YamlText(discord.Intents(c.Intents).String())},
 		{"shards", input.YamlText(c.Shards)},
@@ -35,55 +35,55 @@ func ConfigLines(c fsm.Config) []configLine {
 		{"rest_per_second", strconv.Itoa(c.RESTPerSecond)},
 	}
 	if c.RetainMS == fsm.RetainOff {
-		lines = append(lines, configLine{"retain_time", "off"})
+		lines = append(lines, Line{"retain_time", "off"})
 	} else if c.RetainMS != 0 {
-		lines = append(lines, configLine{"retain_time", (time.Duration(c.RetainMS) * time.Millisecond).String()})
+		lines = append(lines, Line{"retain_time", (time.Duration(c.RetainMS) * time.Millisecond).String()})
 	}
 	if c.CatchUpBytes != 0 {
-		lines = append(lines, configLine{"catch_up_bytes", strconv.FormatInt(c.CatchUpBytes, 10)})
+		lines = append(lines, Line{"catch_up_bytes", strconv.FormatInt(c.CatchUpBytes, 10)})
 	}
 	if c.CatchUpMS != 0 {
-		lines = append(lines, configLine{"catch_up_time", (time.Duration(c.CatchUpMS) * time.Millisecond).String()})
+		lines = append(lines, Line{"catch_up_time", (time.Duration(c.CatchUpMS) * time.Millisecond).String()})
 	}
 	if c.WorkerParts != "" {
-		lines = append(lines, configLine{"worker_parts", c.WorkerParts})
+		lines = append(lines, Line{"worker_parts", c.WorkerParts})
 	}
 	if c.WorkerMaxMemory != 0 {
-		lines = append(lines, configLine{link.KeyMaxMemory, link.MaxMemoryText(c.WorkerMaxMemory)})
+		lines = append(lines, Line{link.KeyMaxMemory, link.MaxMemoryText(c.WorkerMaxMemory)})
 	}
 	if c.WorkerRestartAt != "" {
-		lines = append(lines, configLine{link.KeyRestartAt, strconv.Quote(c.WorkerRestartAt)})
+		lines = append(lines, Line{link.KeyRestartAt, strconv.Quote(c.WorkerRestartAt)})
 	}
 	for _, key := range slices.Sorted(maps.Keys(c.WorkerSettings)) {
-		lines = append(lines, configLine{key, c.WorkerSettings[key]})
+		lines = append(lines, Line{key, c.WorkerSettings[key]})
 	}
 	if c.AlertErrorText != nil {
-		lines = append(lines, configLine{"alert_error_text", strconv.FormatBool(*c.AlertErrorText)})
+		lines = append(lines, Line{"alert_error_text", strconv.FormatBool(*c.AlertErrorText)})
 	}
 	if c.InterruptedNotice != "" {
-		lines = append(lines, configLine{"interrupted_notice", strconv.Quote(c.InterruptedNotice)})
+		lines = append(lines, Line{"interrupted_notice", strconv.Quote(c.InterruptedNotice)})
 	}
 	if c.DeadMenuNotice != "" {
-		lines = append(lines, configLine{"dead_menu_notice", strconv.Quote(c.DeadMenuNotice)})
+		lines = append(lines, Line{"dead_menu_notice", strconv.Quote(c.DeadMenuNotice)})
 	}
 	if ms := c.EventDelayMS; ms != nil && *ms == 0 {
-		lines = append(lines, configLine{"event_delay", "off"})
+		lines = append(lines, Line{"event_delay", "off"})
 	} else if ms != nil {
-		lines = append(lines, configLine{"event_delay", (time.Duration(*ms) * time.Millisecond).String()})
+		lines = append(lines, Line{"event_delay", (time.Duration(*ms) * time.Millisecond).String()})
 	}
 	if len(c.Journal) > 0 {
-		lines = append(lines, configLine{"journal", "[" + strings.Join(c.Journal, ", ") + "]"})
+		lines = append(lines, Line{"journal", "[" + strings.Join(c.Journal, ", ") + "]"})
 	}
 	if len(c.Presence) > 0 {
-		lines = append(lines, configLine{"presence", string(c.Presence)})
+		lines = append(lines, Line{"presence", string(c.Presence)})
 	}
 	for _, key := range slices.Sorted(maps.Keys(c.Settings)) {
 		if row, isKnown := setting.FindEntry(key); isKnown { // `config apply` would refuse a file with another key
-			lines = append(lines, configLine{key, input.ShownValue(row, c.Settings[key])})
+			lines = append(lines, Line{key, input.ShownValue(row, c.Settings[key])})
 		}
 	}
 	for _, kind := range slices.Sorted(maps.Keys(c.Caches)) {
-		lines = append(lines, configLine{cachePrefix + kind, input.PolicyLine(c.Caches[kind])})
+		lines = append(lines, Line{cachePrefix + kind, input.PolicyLine(c.Caches[kind])})
 	}
 	return lines
 }

@@ -87,7 +87,7 @@ func hasProjectsBot(ctx context.Context, c *api.Client, secrets *project.Secrets
 }
 
 // ConfirmBot asks before a deploy from a project's folder that has only tokens of other bots. It remembers a yes.
-func (a DeployCommands) ConfirmBot(ctx context.Context, c *api.Client, plan *DeployPlan, yes bool) error {
+func (a CodeCommands) ConfirmBot(ctx context.Context, c *api.Client, plan *Plan, yes bool) error {
 	dir := a.Target.BotFolder
 	if dir == "" { // setup runs this deploy, or the user has named both the cluster and the admin token
 		return nil
@@ -126,7 +126,7 @@ func (a DeployCommands) ConfirmBot(ctx context.Context, c *api.Client, plan *Dep
 
 // checkProject refuses a folder of another project than the one that the cluster runs, unless the cluster was found by
 // the folder's project file. Variables that name a cluster often stay in a shell after a change of folder.
-func (p *DeployPlan) checkProject(dir string, base *api.ReleaseSums) error {
+func (p *Plan) checkProject(dir string, base *api.ReleaseSums) error {
 	if p.isProjectsCluster || p.allowsOtherBot {
 		return nil
 	}

@@ -17,7 +17,7 @@ import (
 
 // projectFile returns the project file that goes with a deploy of dir, or nil if there is no such file. A file above
 // dir may be a stranger's, so it counts only if the cluster was found by it.
-func (a DeployCommands) projectFile(dir string) (*project.File, error) {
+func (a CodeCommands) projectFile(dir string) (*project.File, error) {
 	folder, found := project.FolderOf(dir)
 	if !found {
 		return nil, nil //nolint:nilnil // the release keeps the current command
@@ -49,7 +49,7 @@ func commandForHosts(a *remote.Caller, system string, command []string) ([]strin
 }
 
 // fitTo tells the user of a new command.
-func (p *DeployPlan) fitTo(base *api.ReleaseSums) {
+func (p *Plan) fitTo(base *api.ReleaseSums) {
 	o := p.Options
 	p.runningCommand = base.Command
 	if p.mayBeAnotherCluster(base) {
@@ -63,7 +63,7 @@ func (p *DeployPlan) fitTo(base *api.ReleaseSums) {
 
 // mayBeAnotherCluster reports whether the project's command would replace one that the nodes were given on purpose, as
 // those of a staging cluster may be. A cluster whose release has a command follows a project file already.
-func (p *DeployPlan) mayBeAnotherCluster(base *api.ReleaseSums) bool {
+func (p *Plan) mayBeAnotherCluster(base *api.ReleaseSums) bool {
 	command := wordsOf(p.Options.Command)
 	runsOwnCommand := len(base.Command) > 0 && backup.FindRelease(p.List, p.List.Current).Command == nil
 	return !p.isProjectsCluster && runsOwnCommand && len(command) > 0 && !slices.Equal(command, base.Command)
@@ -71,7 +71,7 @@ func (p *DeployPlan) mayBeAnotherCluster(base *api.ReleaseSums) bool {
 
 // tellOfCommand says if the deploy changes the bot's command. It doesn't quote the one that runs now, which may have a
 // secret that the project file, and so the log of a CI, has never had.
-func (p *DeployPlan) tellOfCommand(now []string) {
+func (p *Plan) tellOfCommand(now []string) {
 	if p.Options.Command == nil {
 		return
 	}
@@ -93,7 +93,7 @@ func (r *rollout) tellOfEarlierCommand() {
 }
 
 // showCommands prints the command of each release that has another than the release before it.
-func (a DeployCommands) showCommands(releases []api.Release) {
+func (a CodeCommands) showCommands(releases []api.Release) {
 	var before []string
 	for _, r := range releases {
 		if command := wordsOf(r.Command); !slices.Equal(command, before) {

@@ -10,7 +10,7 @@ import (
 
 // Commands returns the package's top-level commands. notify subscribes to the signals that end an exec.
 func Commands(a *remote.Caller, notify func() (<-chan os.Signal, func())) []*cobra.Command {
-	deploys := DeployCommands{a}
+	deploys := CodeCommands{a}
 	workers := workerCommands{a}
 	return []*cobra.Command{
 		deploys.deploy(), deploys.rollback(), deploys.releases(),

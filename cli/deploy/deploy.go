@@ -23,8 +23,8 @@ import (
 	"github.com/botnode/botnode/internal/workerfiles/pack"
 )
 
-// DeployCommands manage the code of a bot's worker.
-type DeployCommands struct{ *remote.Caller }
+// CodeCommands manage the code of a bot's worker.
+type CodeCommands struct{ *remote.Caller }
 
 // deployFunc is the body of a command that changes the worker. With --json, a result that isn't nil is printed, even
 // after an error.
@@ -81,7 +81,7 @@ func optionally(name string) cobra.PositionalArgs {
 	}
 }
 
-func (a DeployCommands) deploy() *cobra.Command {
+func (a CodeCommands) deploy() *cobra.Command {
 	c := &cobra.Command{
 		Use: "deploy [DIR]", Short: "Send the bot's code to the nodes, and switch to it", Args: optionally("DIR"),
 		Long: "Make a release of DIR, or of the working directory. Each node that has --accept-deploys installs it, " +
@@ -153,7 +153,7 @@ func (a DeployCommands) deploy() *cobra.Command {
 		}
 		inspect.WarnOfOverlap(r.Printer, r.before.Worker.OverlapUnsafe)
 		o.Install, o.Build = r.shellCommands(fs)
-		plan := DeployPlan{Printer: n.Printer, Answers: Answers(a.Caller), List: &r.list, Options: &o,
+		plan := Plan{Printer: n.Printer, Answers: Answers(a.Caller), List: &r.list, Options: &o,
 			allowsOtherBot: *yes}
 		plan.isProjectsCluster = a.IsForSetup || a.Target.BotFolder != ""
 		if fs.Changed("secrets") {
@@ -178,7 +178,7 @@ func (a DeployCommands) deploy() *cobra.Command {
 }
 
 // deploy reads a bot's folder, completes the plan, and only then sends the secrets and the release.
-func (r *rollout) deploy(ctx context.Context, from pack.Options, plan *DeployPlan) error {
+func (r *rollout) deploy(ctx context.Context, from pack.Options, plan *Plan) error {
 	base, err := r.pack(ctx, from)
 	if err == nil {
 		if err := plan.checkProject(from.Dir, &base); err != nil {

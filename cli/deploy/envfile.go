@@ -18,7 +18,7 @@ import (
 
 // explainEnvFile tells the user which values of the folder's .env the bot doesn't get, if the cluster has that file, or
 // has its names as variables. It then returns .env, which needs no further note as a file that was left out.
-func (r *rollout) explainEnvFile(ctx context.Context, plan *DeployPlan) (explained []string) {
+func (r *rollout) explainEnvFile(ctx context.Context, plan *Plan) (explained []string) {
 	isLeftOut := slices.ContainsFunc(r.packed.Omitted, func(o pack.Omission) bool { return o.Path == start.EnvFile })
 	if !isLeftOut || slices.Contains(plan.Secrets, start.EnvFile) {
 		return nil

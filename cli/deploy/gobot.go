@@ -145,8 +145,8 @@ func withExitCodeOfDeploy(err error) error {
 }
 
 func (c *goCall) deploy(ctx context.Context) error {
-	plan := DeployPlan{Printer: c.progress, Answers: Answers(c.Caller)}
-	if err := (DeployCommands{c.Caller}).ConfirmBot(ctx, c.client, &plan,
+	plan := Plan{Printer: c.progress, Answers: Answers(c.Caller)}
+	if err := (CodeCommands{c.Caller}).ConfirmBot(ctx, c.client, &plan,
 		input.BoolFlag(c.cmd.Flags(), "yes")); err != nil {
 		return err
 	}

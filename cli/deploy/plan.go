@@ -17,12 +17,12 @@ import (
 	"github.com/botnode/botnode/worker/releases"
 )
 
-// DeployPlan decides, before anything is changed, what a deploy does besides sending the code: whether it builds, and
+// Plan decides, before anything is changed, what a deploy does besides sending the code: whether it builds, and
 // which files it sends as secrets.
 //
 // A first deploy asks the user. Without a terminal it names the flag instead, and refuses only if the bot would clearly
 // lack something: many scripts deploy a bot that runs from its sources, or that gets its secrets from the nodes.
-type DeployPlan struct {
+type Plan struct {
 	*terminal.Printer
 	Answers *bufio.Reader // nil without a terminal
 	Packed  *pack.Packed
@@ -50,7 +50,7 @@ func Answers(a *remote.Caller) *bufio.Reader {
 }
 
 // Decide completes the plan, or says what to type. A script learns of all the flags that it needs at once.
-func (p *DeployPlan) Decide(ctx context.Context) error {
+func (p *Plan) Decide(ctx context.Context) error {
 	if !hasCommand(p.Options.Install, newestRelease(p.List).HasInstall) {
 		if err := p.Packed.CheckWorkspace(); err != nil {
 			return err
@@ -75,7 +75,7 @@ func (p *DeployPlan) Decide(ctx context.Context) error {
 }
 
 // addProgram sends the compiled program that the bot's command starts, unless the nodes may make their own.
-func (p *DeployPlan) addProgram() error {
+func (p *Plan) addProgram() error {
 	if p.nodesMayMakeProgram() {
 		return nil
 	}
@@ -83,7 +83,7 @@ func (p *DeployPlan) addProgram() error {
 }
 
 // needsIgnoredScript returns what the user has to be told if a first release would lack the code that it starts.
-func (p *DeployPlan) needsIgnoredScript() (needs []string) {
+func (p *Plan) needsIgnoredScript() (needs []string) {
 	if p.nodesMayMakeProgram() || !isFirstDeploy(p.List) {
 		return nil
 	}
@@ -93,13 +93,13 @@ func (p *DeployPlan) needsIgnoredScript() (needs []string) {
 	return nil
 }
 
-func (p *DeployPlan) nodesMayMakeProgram() bool {
+func (p *Plan) nodesMayMakeProgram() bool {
 	newest := newestRelease(p.List)
 	return hasCommand(p.Options.Install, newest.HasInstall) || hasCommand(p.Options.Build, newest.HasBuild)
 }
 
 // command returns the command that the new release is going to run.
-func (p *DeployPlan) command() []string {
+func (p *Plan) command() []string {
 	if command := wordsOf(p.Options.Command); len(command) > 0 {
 		return command
 	}
@@ -120,7 +120,7 @@ func isFirstDeploy(list *api.ReleaseList) bool {
 }
 
 // decideBuild sets the build command if the user wants it. It returns what a script has to be told before it may go on.
-func (p *DeployPlan) decideBuild(ctx context.Context) (needs []string) {
+func (p *Plan) decideBuild(ctx context.Context) (needs []string) {
 	build := p.Packed.Build(p.command(), releases.PackageManager(p.Packed.Set))
 	newest := newestRelease(p.List)
 	if p.Options.Build != nil {
@@ -160,7 +160,7 @@ func (p *DeployPlan) decideBuild(ctx context.Context) (needs []string) {
 }
 
 // decideSecrets chooses the files to send as secrets. It returns what a script has to be told before it may go on.
-func (p *DeployPlan) decideSecrets(ctx context.Context) (needs []string) {
+func (p *Plan) decideSecrets(ctx context.Context) (needs []string) {
 	files := p.Packed.Secrets()
 	if p.sendsSecrets != nil {
 		if *p.sendsSecrets {
@@ -202,7 +202,7 @@ func (p *DeployPlan) decideSecrets(ctx context.Context) (needs []string) {
 
 // nodesMayHave reports whether a release may get a file that it lacks from its commands, or from the nodes' own
 // folders. One folder is enough for a replicated file, and any other file has to be on each node.
-func (p *DeployPlan) nodesMayHave(name string) bool {
+func (p *Plan) nodesMayHave(name string) bool {
 	makes := func(command *string) bool { return command != nil && strings.Contains(*command, name) }
 	replicated := slices.Contains(p.Packed.Replicated, name)
 	fromEachFolder := !p.List.SomeLackCode && !filekind.Is(name, filekind.Source)
@@ -211,7 +211,7 @@ func (p *DeployPlan) nodesMayHave(name string) bool {
 }
 
 // Ask asks a question until the user answers yes or no. answered is false if there is no user.
-func (p *DeployPlan) Ask(ctx context.Context, question string) (yes, answered bool) {
+func (p *Plan) Ask(ctx context.Context, question string) (yes, answered bool) {
 	for p.Answers != nil {
 		p.Printf("%s [y/n] ", question)
 		line, err := ReadLine(ctx, p.Answers)

@@ -16,7 +16,7 @@ import (
 	"github.com/botnode/botnode/internal/operator/errs"
 )
 
-func (a DeployCommands) rollback() *cobra.Command {
+func (a CodeCommands) rollback() *cobra.Command {
 	c := &cobra.Command{
 		Use: "rollback [NUMBER]", Short: "Go back to an earlier release", Args: optionally("NUMBER"),
 		Long: "Deploy a release again: by default the earlier one that ran most recently. " +
@@ -94,14 +94,14 @@ func rollbackTarget(list *api.ReleaseList, args []string) (uint64, error) {
 	return 0, nil
 }
 
-func (a DeployCommands) releases() *cobra.Command {
+func (a CodeCommands) releases() *cobra.Command {
 	c := &cobra.Command{Use: "releases", Short: "List the releases of the bot's code", Args: terminal.Exactly()}
 	return remote.Query(a.Caller, c, func(ctx context.Context, c *api.Client, _ []string) (api.ReleaseList, error) {
 		return c.Releases().List(ctx)
 	}, a.showReleases)
 }
 
-func (a DeployCommands) showReleases(list api.ReleaseList) {
+func (a CodeCommands) showReleases(list api.ReleaseList) {
 	if len(list.Releases) == 0 {
 		a.Printf("there are no releases; `botnode deploy` makes one\n")
 		return

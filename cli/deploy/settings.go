@@ -19,7 +19,7 @@ import (
 
 // warnOfUnsentSettings names the ignored files of settings that the user has edited, and that the bot doesn't get. A
 // difference alone isn't enough: the bot may write such a file itself, and a put would then destroy its data.
-func (r *rollout) warnOfUnsentSettings(ctx context.Context, plan *DeployPlan) {
+func (r *rollout) warnOfUnsentSettings(ctx context.Context, plan *Plan) {
 	if isFirstDeploy(&r.list) { // the plan has offered to send them
 		return
 	}

@@ -49,7 +49,7 @@ func (a kvCommands) load() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		n, err := writeKeys(ctx, a.Printer, client, keys, shown)
+		n, err := writeKeys(ctx, client, keys, shown)
 		a.Printf("written: %s\n", plural.Of(n, "key"))
 		if err != nil {
 			a.Warnf("import of %s incomplete: at least %d written; it is safe to repeat the import\n",
@@ -120,7 +120,7 @@ func notePast(p *terminal.Printer, keys []kvjson.Item, now time.Time) {
 
 // writeKeys writes keys, and returns how many the node has confirmed.
 func writeKeys(
-	ctx context.Context, p *terminal.Printer, client *api.Client, keys []kvjson.Item, shown *terminal.Progress,
+	ctx context.Context, client *api.Client, keys []kvjson.Item, shown *terminal.Progress,
 ) (int, error) {
 	var written atomic.Int64
 	wrote := func(n int) { shown.Printf("written %d of %d keys\n", written.Add(int64(n)), len(keys)) }
