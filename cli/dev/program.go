@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/botnode/botnode/cli"
+	"github.com/botnode/botnode/internal/input/userinput"
 	"github.com/botnode/botnode/node"
 )
 
@@ -15,7 +16,7 @@ func (s *session) configured(p cli.Program) node.Program {
 	if p.Configure == nil {
 		return p.Program
 	}
-	if err := p.Configure(nil); err != nil {
+	if err := p.Configure(userinput.Mapping()); err != nil {
 		p.Open = func(context.Context) error { return fmt.Errorf("settings: %w", err) }
 	}
 	return p.Program
