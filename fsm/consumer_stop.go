@@ -191,7 +191,7 @@ func (s *State) anyStop() bool {
 func (s *State) wireStops(x codec) {
 	for _, c := range s.allConsumers() {
 		x.bool(&c.Stop.InForce)
-		c.Stop.StopOptions.wire(x)
+		c.Stop.wire(x)
 		x.int(&c.Stop.ResumedAt)
 		x.uint(&c.Stop.Rev)
 		x.uint(&c.Stop.Notices)

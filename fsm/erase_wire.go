@@ -21,7 +21,7 @@ func (s *State) wireErasures(x codec) {
 	x.uint(&s.erasures.last)
 	for e := range x.list(&s.erasures.list, 6) {
 		x.uint(&e.N)
-		e.Subject.wire(x)
+		e.wire(x)
 		x.uint(&e.Events)
 		x.uint(&e.DeadLetters)
 		x.uint(&e.Messages)

@@ -239,13 +239,10 @@ func (l *Leader) adoptLeftEntries(now Time, s *fsm.State, b *fsm.Bot, sh fsm.Sha
 			l.moves[id] = &move{to: sh.Owner, epoch: sh.Epoch, phase: draining, since: now}
 			return false
 		}
-		late := slices.IndexFunc(others, func(ref fsm.NodeRef) bool {
-			return now >= m.since+l.drainTime(&sh)
-		})
-		if m.phase != draining || late < 0 {
+		if m.phase != draining || now < m.since+l.drainTime(&sh) {
 			return false
 		}
-		from = others[late]
+		from = others[0]
 	}
 	// While other earlier owners are still draining, the shard keeps its reason: WhyFailover would shorten their
 	// drainTime.

@@ -44,7 +44,7 @@ func (g *goals) compareOwnCPU(ctx context.Context, title string, now, released s
 		if err != nil {
 			return fmt.Errorf("%v: %w", s, err)
 		}
-		defer c.close() //nolint:revive // both are needed until the end
+		defer c.close() // both are needed until the end
 		clusters = append(clusters, c)
 	}
 	for _, t := range []traffic{calm, idle} {

@@ -22,7 +22,7 @@ import (
 func (c *Copy) copyFor(hello link.Message, authorization string) *Copy {
 	h := c.host
 	var offer *fsm.Offer
-	h.viewLocked(func(s *fsm.State) { offer = c.worker.OfferChild(s, hello) })
+	h.locked(func() { offer = c.worker.OfferChild(hello) })
 	if offer == nil {
 		return c
 	}

@@ -46,7 +46,7 @@ func (c *WorkerCopy) runsEvents() bool { return c.status.hasServed && c.isServin
 
 // OfferChild returns the command that records the process of a hello as a child of this copy, or nil if the process
 // belongs to this copy itself. The caller commits the command, and then calls StartChild.
-func (c *WorkerCopy) OfferChild(state *fsm.State, hello link.Message) *fsm.Offer {
+func (c *WorkerCopy) OfferChild(hello link.Message) *fsm.Offer {
 	shards, err := fsm.NewShardList(hello.Shards, hello.TotalShards)
 	isAble := err == nil && hello.Lacks == ""
 	if !isAble || !c.family.mayBeManager() || !c.isServing() {

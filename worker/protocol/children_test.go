@@ -11,9 +11,8 @@ import (
 
 // startChild has a program start a process for its only shard, and makes that process ready.
 func (r *rig) startChild(parent *WorkerCopy) *WorkerCopy {
-	var offer *fsm.Offer
 	hello := link.Message{Shards: []int{0}, TotalShards: 1}
-	r.m.View(func(_ uint64, s *fsm.State) { offer = parent.OfferChild(s, hello) })
+	offer := parent.OfferChild(hello)
 	r.started = append(r.started, parent.StartChild(offer, r.apply(offer)))
 	return r.serve()
 }

@@ -204,9 +204,8 @@ func TestChildrenHaltTogether(t *testing.T) {
 	r := newRigOfTwoShards()
 	parent := r.started[0]
 	for id := range 2 {
-		var offer *fsm.Offer
 		hello := link.Message{Shards: []int{id}, TotalShards: 2}
-		r.m.View(func(_ uint64, s *fsm.State) { offer = parent.OfferChild(s, hello) })
+		offer := parent.OfferChild(hello)
 		r.serveShard(parent.StartChild(offer, r.apply(offer)))
 	}
 	busy, idle := parent.family.children[0], parent.family.children[1]

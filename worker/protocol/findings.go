@@ -46,7 +46,7 @@ func (f *findings) add(m link.Message, warnsOfDatabase bool) {
 func (f *findings) hasJobOrPort() bool { return f.found.Job != "" }
 
 // report proposes the findings of the copy with an id, if they have changed since the last proposal.
-func (f *findings) report(h *Host, state *fsm.State, ref fsm.ConsumerRef, id uint64) {
+func (f *findings) report(h *Host, ref fsm.ConsumerRef, id uint64) {
 	if !h.committed(f.call) || f.found == f.proposed {
 		return
 	}
@@ -55,7 +55,7 @@ func (f *findings) report(h *Host, state *fsm.State, ref fsm.ConsumerRef, id uin
 }
 
 // reportPort proposes the port of the active copy, or of one of its children, once.
-func (c *WorkerCopy) reportPort(state *fsm.State) {
+func (c *WorkerCopy) reportPort() {
 	f := &c.findings
 	if c.isChild() {
 		ofParent := &c.family.parent.findings

@@ -167,7 +167,7 @@ func (o *offerer) follow(state *fsm.State) {
 	o.followSettings(consumer)
 	active, hasActive := consumer.Active()
 	if hasActive && o.supervisor.runs(&active) && active.Parent == 0 {
-		o.reportHazard(state, &active) // its overlap may have ended
+		o.reportHazard(&active) // its overlap may have ended
 	}
 	if hasActive && active.ID != o.lastActive {
 		o.lastActive = active.ID
@@ -222,7 +222,7 @@ func (s *Supervisor) replicatedPaths(state *fsm.State) []string {
 func (o *offerer) mayStart(state *fsm.State, record *fsm.Copy) bool {
 	// The hazard tells the state whether another copy may serve beside this one. It has to be recorded before the
 	// start.
-	if hazardIsRecorded := o.reportHazard(state, record); !hazardIsRecorded {
+	if hazardIsRecorded := o.reportHazard(record); !hazardIsRecorded {
 		return false
 	}
 	if record.State == fsm.CopyOffered { // the state hasn't picked the offer yet

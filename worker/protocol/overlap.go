@@ -17,7 +17,7 @@ import (
 // reportHazard proposes the hazard of a copy that has none yet or has lost its overlap, and reports whether the state
 // has the hazard. No copy is started before its hazard is recorded, because its successor would otherwise not wait for
 // its end.
-func (o *offerer) reportHazard(state *fsm.State, record *fsm.Copy) (recorded bool) {
+func (o *offerer) reportHazard(record *fsm.Copy) (recorded bool) {
 	s := o.supervisor
 	overlaps := o.settings.Overlap
 	if i := slices.IndexFunc(s.copies, func(c *WorkerCopy) bool { return c.ID == record.ID }); i >= 0 {

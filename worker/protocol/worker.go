@@ -133,8 +133,8 @@ func (c *WorkerCopy) step(state *fsm.State) {
 		c.serve(state)
 	}
 	if c.isServing() {
-		c.findings.report(c.host, state, c.Ref, c.ID)
-		c.reportPort(state)
+		c.findings.report(c.host, c.Ref, c.ID)
+		c.reportPort()
 		c.reports.send(c.host, c.ack)
 		return
 	}

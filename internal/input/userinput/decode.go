@@ -101,7 +101,7 @@ func decodeText(n *yaml.Node, v reflect.Value) error {
 		}
 		text = n.Tag
 	}
-	if own, ok := v.Addr().Interface().(encoding.TextUnmarshaler); ok {
+	if own, ok := reflect.TypeAssert[encoding.TextUnmarshaler](v.Addr()); ok {
 		return own.UnmarshalText([]byte(text))
 	}
 	v.SetString(text)
