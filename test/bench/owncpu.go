@@ -4,8 +4,9 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"os"
+	"sync"
 	"time"
 
 	testgoal "github.com/botnode/botnode/internal/testkit/goal"
@@ -35,7 +36,7 @@ func (g *goals) ownCPU(ctx context.Context, d time.Duration) error {
 	return nil
 }
 
-// compareOwnCPU keeps the clusters of both versions running, and has them take turns, since a machine's speed drifts.
+// compareOwnCPU measures the clusters of both versions at the same time, since a machine's speed drifts.
 func (g *goals) compareOwnCPU(ctx context.Context, title string, now, released side, d time.Duration) error {
 	const rounds, most = 5, 0.8
 	var clusters []*cluster
@@ -50,13 +51,18 @@ func (g *goals) compareOwnCPU(ctx context.Context, title string, now, released s
 	for _, t := range []traffic{calm, idle} {
 		var samples [2][]float64
 		for range rounds {
+			var measuring sync.WaitGroup
+			var failures [2]error
 			for i, c := range clusters {
-				used, err := c.costOf(ctx, t, d)
-				if err != nil {
-					return err
-				}
-				fmt.Fprintf(os.Stderr, "  %-7s %-7v %v\n", []string{"now", "release"}[i], t, used)
-				samples[i] = append(samples[i], used.cpu-used.worker)
+				measuring.Go(func() {
+					var used cost
+					used, failures[i] = c.costOf(ctx, t, d)
+					samples[i] = append(samples[i], used.cpu-used.worker)
+				})
+			}
+			measuring.Wait()
+			if err := errors.Join(failures[:]...); err != nil {
+				return err
 			}
 		}
 		current := testgoal.Median(samples[0])
