@@ -116,6 +116,7 @@ type Leader struct {
 	budgetAskedAt map[string]Time // when each bot's budget was last requested
 	backoffs      map[string]*identifyBackoff
 	growths       map[string]growth
+	sweeps        map[string]sweepStep
 	returns       map[string]candidate // the node to which each bot's worker is about to return
 	following     following
 
@@ -153,6 +154,7 @@ func NewLeader(t Timing, established Time) *Leader {
 		budgetAskedAt: make(map[string]Time),
 		backoffs:      make(map[string]*identifyBackoff),
 		growths:       make(map[string]growth),
+		sweeps:        make(map[string]sweepStep),
 		returns:       make(map[string]candidate),
 		GrowAtGuilds:  GrowAtGuilds,
 		Permits:       new(PermitHistory),

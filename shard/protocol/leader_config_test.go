@@ -57,9 +57,9 @@ func TestLeaderRenewsSessionsOneByOne(t *testing.T) {
 	}
 }
 
-// TestLeaderSweeps proposes step after step until the caches follow their
-// policies.
-func TestLeaderSweeps(t *testing.T) {
+// newSweepingBench has a cache that has to drop nearly all of its 6,000 members.
+func newSweepingBench(t *testing.T) *leaderBench {
+	t.Helper()
 	b := newLeaderBench(t, 1, "a")
 	b.settle()
 	b.begin(0, "s")
@@ -70,6 +70,26 @@ func TestLeaderSweeps(t *testing.T) {
 	}
 	b.apply(&fsm.Events{Bot: testBot, Shard: sh.Key, Epoch: sh.Epoch, SID: "s", Prev: 1, Evs: evs})
 	b.apply(&fsm.Configure{Bot: testBot, Rev: b.rev(), Config: []byte(`{"caches":{"members":{"mode":"bounded","max_count":10}}}`)})
+	return b
+}
+
+func TestSweepsAreLargerWhileCommitsAreSlow(t *testing.T) {
+	for commitTakes, want := range map[time.Duration]uint32{
+		10 * time.Millisecond: sweepObjects, 450 * time.Millisecond: 5 * sweepObjects,
+	} {
+		b := newSweepingBench(t)
+		b.plan()
+		b.now += commitTakes
+		if got := proposals[*fsm.Sweep](b.plan()); len(got) != 1 || got[0].Most != want {
+			t.Errorf("after a commit of %v: %+v, want %d objects", commitTakes, got, want)
+		}
+	}
+}
+
+// TestLeaderSweeps proposes step after step until the caches follow their
+// policies.
+func TestLeaderSweeps(t *testing.T) {
+	b := newSweepingBench(t)
 	out := b.settle()
 	if n := len(proposals[*fsm.Sweep](out)); n < 3 {
 		t.Errorf("%d steps", n)

@@ -107,13 +107,32 @@ func (l *Leader) planExecs(now Time, s *fsm.State, b *fsm.Bot, live map[string]l
 // sweepObjects is how many cached objects one Sweep examines, which takes each node a few milliseconds.
 const sweepObjects = 400
 
-// planSweep proposes the next step of an incremental sweep of a bot's caches.
+// mostStepsAtOnce bounds the time for which a Sweep holds up other commands.
+const mostStepsAtOnce = 20
+
+// sweepStep is the Sweep that a leader has last planned for a bot.
+type sweepStep struct {
+	command   fsm.Sweep
+	plannedAt Time
+}
+
+// planSweep proposes the next step of an incremental sweep of a bot's caches. Each step waits for the previous one, and
+// a large guild's events wait for the last. So while commits are slow, a step does the work of several.
 func (l *Leader) planSweep(now Time, s *fsm.State, b *fsm.Bot) {
-	if b.Sweeping() {
-		l.propose(now, s, fmt.Sprintf("sweep %s %d", b.Name, b.Sweeps), &fsm.Sweep{
-			Bot: b.Name, Step: b.Sweeps, Most: sweepObjects,
-		})
+	if !b.Sweeping() {
+		delete(l.sweeps, b.Name)
+		return
 	}
+	step, isUnderWay := l.sweeps[b.Name]
+	if !isUnderWay || step.command.Step != b.Sweeps {
+		times := uint32(1)
+		if isUnderWay {
+			times += uint32(min((now-step.plannedAt)/slowCommit, mostStepsAtOnce-1)) //nolint:gosec // it is small
+		}
+		step = sweepStep{fsm.Sweep{Bot: b.Name, Step: b.Sweeps, Most: times * sweepObjects}, now}
+		l.sweeps[b.Name] = step
+	}
+	l.propose(now, s, fmt.Sprintf("sweep %s %d", b.Name, b.Sweeps), &step.command)
 }
 
 // planErasures sweeps the bots' caches while the bots are held, that is, kept from running, until every erasure of a

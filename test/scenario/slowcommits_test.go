@@ -186,6 +186,36 @@ func TestSlowCommitsFireManyTimersEach(t *testing.T) {
 	})
 }
 
+// The flood's commands are more than a handler has slots, and each keeps its slot.
+func TestFloodingGuildLeavesRoomForAnother(t *testing.T) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
+		c := newCluster(t, sim.Options{Guilds: 2, Shards: 1, GlobalLimit: -1, NoRouteLimits: true})
+		flooding, calm := c.Sim.GuildIDs()[0], c.Sim.GuildIDs()[1]
+		var calmRuns atomic.Int64
+		c.Program.Bot = testbot.Bot{Name: "flooded", New: func(*testbot.Process) *botnode.Bot {
+			b := botnode.New()
+			botnode.Slash(b, testbot.QuickCommand, "Works", func(i *botnode.Interaction, _ struct{ N int }) error {
+				if sim.ID(i.Origin().Guild) == flooding {
+					<-i.Done()
+					return nil
+				}
+				calmRuns.Add(1)
+				return i.Announce("done")
+			})
+			return b
+		}}
+		c.Start("joe", "--bootstrap")
+		c.WaitReady()
+		c.Must(c.Sim.RunLoad(t.Context(), commandLoad(flooding, 2500, 2*time.Second)))
+		c.Must(c.Sim.RunLoad(t.Context(), commandLoad(calm, 5, time.Second)))
+		c.idleFor(time.Second)
+		if got := calmRuns.Load(); got < 5 {
+			t.Errorf("%d of the calm guild's 5 commands have run", got)
+		}
+	})
+}
+
 func TestSurelyExpiredCommandOfAWorkerCostsNoRequest(t *testing.T) {
 	t.Parallel()
 	simtest.Run(t, func(t *testing.T) {
