@@ -421,9 +421,15 @@ func TestLateCommandListsMessagesAsTheyWere(t *testing.T) {
 	if before := p.copy.ListsBefore(late, newChannel); before != 0 {
 		t.Errorf("a channel that it has made itself is listed before %d", before)
 	}
+	r.commitAll(slashCommand("beside", 7))
+	p.pass(10 * ms)
+	if beside := p.copy.events.all[1]; p.copy.ListsBefore(beside, channel) != beside.interaction.ID {
+		t.Error("a command that begins beside a late one lists newer messages")
+	}
+	p.pass(longestWork)
 	r.commitAll(slashCommand("new", 6))
 	p.pass(10 * ms)
-	if before := p.copy.ListsBefore(p.copy.events.all[1], channel) + p.copy.ListsBefore(nil, channel); before != 0 {
+	if before := p.copy.ListsBefore(p.copy.events.all[2], channel) + p.copy.ListsBefore(nil, channel); before != 0 {
 		t.Errorf("a new command lists before %d", before)
 	}
 }

@@ -26,7 +26,7 @@ func (r *interactionRuns) begin(v *view, e *Event) {
 	}
 	e.interaction = in
 	in.run = interactionRun{stage: listenersRun, copy: r.copy, beganAt: r.now(), again: e.Again}
-	in.run.isLateCommand = in.Kind == origin.Command && millis(r.host.at.Wall-in.readAt) >= lateAfter
+	in.run.isLateCommand = in.Kind == origin.Command && r.copy.delivery.isLate(in)
 	if e.answered {
 		in.answer.raise(answerSent)
 	}

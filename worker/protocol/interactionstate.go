@@ -33,7 +33,7 @@ type interactionRun struct {
 	answers int
 	// again means that another copy may have run the interaction before.
 	again bool
-	// isLateCommand means that the interaction is a slash command, and has waited before this run.
+	// isLateCommand means that the interaction is a slash command, and is late: see delivery.isLate.
 	isLateCommand bool
 	// mayBeDeadMenu means that the interaction is a click that gets a notice if no listener answers it.
 	mayBeDeadMenu bool

@@ -101,6 +101,14 @@ func (d *delivery) isBehind() bool {
 	return waitsInOrder || d.pace.isOverloaded()
 }
 
+// isLate reports whether an interaction that begins now has waited, or begins among those that have. Their requests
+// come in a burst, and its own would wait behind them.
+func (d *delivery) isLate(in *Interaction) bool {
+	return millis(d.host.at.Wall-in.readAt) >= lateAfter || slices.ContainsFunc(d.events.all, func(e *Event) bool {
+		return e.isQueued && (!e.isRunning() || d.now()-e.begunAt < longestWork)
+	})
+}
+
 // ListsBefore returns the id of the slash command for which the program lists a channel's messages, if that command has
 // waited. Its user hasn't meant the messages that were written since. e is the request's event, and may be nil.
 func (c *WorkerCopy) ListsBefore(e *Event, channel discord.Snowflake) discord.Snowflake {
