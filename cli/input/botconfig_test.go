@@ -74,3 +74,11 @@ func TestAPolicyNeedsNoBlanks(t *testing.T) {
 		t.Errorf("%s, want %s", got, want)
 	}
 }
+
+func TestALimitMayBeInQuotes(t *testing.T) {
+	var c fsm.Config
+	must(t, SetCache(&c, "messages", `{max: "100"}`))
+	if got := c.Caches["messages"]; got.MaxCount != 100 {
+		t.Errorf("%+v", got)
+	}
+}

@@ -136,7 +136,7 @@ func decodePolicy(raw json.RawMessage) (p fsm.CachePolicy, err error) {
 		case "max", "max_count":
 			if p.MaxCount != 0 {
 				err = errors.New("max is short for max_count: set only one of them")
-			} else if json.Unmarshal(val, &p.MaxCount) != nil {
+			} else if json.Unmarshal(bytes.Trim(val, `"`), &p.MaxCount) != nil {
 				err = errors.New("expected a number of objects")
 			}
 		case "max_bytes":

@@ -10,6 +10,7 @@ import (
 
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/goal"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // TestLarge opens the page of a bot with 256 shards and 100,000 guilds, and measures what that costs.
@@ -56,6 +57,7 @@ func TestOpenSearch(t *testing.T) {
 		Shards: shards, MaxConcurrency: shards, Guilds: 20_000, Members: 10, NoRouteLimits: true, GlobalLimit: -1,
 	})
 	b.timeFirstView(c.alone(), shards)
+	wait.Until(t, "all guilds are cached", func() bool { return c.Bot().Guilds == 20_000 })
 	b.until(`document.querySelector('[data-figure=events] b').textContent === '0'`)
 	const searches = `performance.getEntriesByType('resource').filter((r) => r.name.includes('/cache/search')).length`
 	eval[bool](b, `performance.clearResourceTimings(), true`)

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/worker/link"
 )
 
