@@ -57,7 +57,9 @@ func TestOpenSearch(t *testing.T) {
 		Shards: shards, MaxConcurrency: shards, Guilds: 20_000, Members: 10, NoRouteLimits: true, GlobalLimit: -1,
 	})
 	b.timeFirstView(c.alone(), shards)
-	wait.Until(t, "all guilds are cached", func() bool { return c.Bot().Guilds == 20_000 })
+	wait.Until(t, "the last guild is cached", func() bool {
+		return strings.Contains(c.Get("joe", "/v1/cache/search?q=guild+19999"), "Guild 19999")
+	})
 	b.until(`document.querySelector('[data-figure=events] b').textContent === '0'`)
 	const searches = `performance.getEntriesByType('resource').filter((r) => r.name.includes('/cache/search')).length`
 	eval[bool](b, `performance.clearResourceTimings(), true`)
