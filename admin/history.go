@@ -11,6 +11,8 @@ import (
 
 // History tells what the nodes have done, and what they will do by schedule.
 type History interface {
+	// Timeline returns the happenings of an Overview.
+	Timeline(ctx context.Context) []api.Happening
 	// Series returns the counts of a bot, or of one of its handlers unless that is "". span is an hour or a day.
 	Series(ctx context.Context, bot, handler string, span time.Duration) api.Series
 	// Schedules returns the schedules of a bot's program on this node.

@@ -7,7 +7,9 @@ import (
 	"github.com/botnode/botnode/admin/api"
 )
 
-// Series implements History, as do the methods that follow.
+// Timeline implements History, as do the methods that follow.
+func (f *fake) Timeline(context.Context) []api.Happening { return nil }
+
 func (f *fake) Series(_ context.Context, bot, handler string, span time.Duration) api.Series {
 	_ = f.called("series %s %s %s", bot, handler, span)
 	return api.Series{StepMS: 5}

@@ -121,7 +121,7 @@ func kvCases() []guardCase {
 		{name: "put if there", before: []Command{put(1, "k", "v")}, cmd: at(2, "k", 1, false), holds: value("k", "new")},
 		{name: "put in conflict", before: []Command{put(1, "k", "v")}, cmd: at(2, "k", 0, false), code: Conflict, holds: value("k", "v")},
 		{name: "delete", before: []Command{put(1, "k", "v")}, cmd: at(2, "k", 1, true), holds: func(b *bench) bool {
-			return b.bot().KVLen() == 0
+			return b.bot().KVLen() == 0 && b.bot().KVBytes() == 0
 		}},
 		{name: "delete in conflict", before: []Command{put(1, "k", "v")}, cmd: at(2, "k", 5, true), code: Conflict, holds: value("k", "v")},
 		{name: "add to nothing", cmd: &KVWrite{Bot: testBot, ID: 1, Change: KVChange{Key: "n", Add: 3}}, holds: value("n", "3")},

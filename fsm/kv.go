@@ -23,7 +23,8 @@ type KVItem struct {
 // kv is a bot's replicated key-value store.
 type kv struct {
 	items  tree[string, KVItem]
-	rev    uint64      // the last version assigned
+	rev    uint64 // the last version assigned
+	bytes  int64
 	recent []kvRequest // answers to recent requests, for repeats
 	digest Digest
 	expiry dueIndex // items that expire; derived from items, like timers
@@ -146,6 +147,7 @@ func (kv *kv) put(key string, item KVItem) {
 	kv.items.Set(key, item)
 	kv.rank(key, item)
 	kv.digest.add(kvDigest(key, item))
+	kv.bytes += int64(len(key) + len(item.Value))
 	if function, _, timer := splitTimer(key); item.Expires > 0 && timer {
 		kv.timers.set(function, key, item.Expires)
 	} else if item.Expires > 0 {
@@ -161,6 +163,7 @@ func (kv *kv) drop(key string) {
 	}
 	kv.unrank(key, old)
 	kv.digest.sub(kvDigest(key, old))
+	kv.bytes -= int64(len(key) + len(old.Value))
 	if function, _, timer := splitTimer(key); old.Expires > 0 && timer {
 		kv.timers.unset(function, key, old.Expires)
 	} else if old.Expires > 0 {

@@ -23,8 +23,8 @@ func TestKVVersions(t *testing.T) {
 		t.Errorf("write of another key: %+v", r)
 	}
 	b.must(remove)
-	if _, ok := b.bot().KVGet("k"); ok || b.bot().KVLen() != 1 {
-		t.Errorf("%d keys after a deletion", b.bot().KVLen())
+	if _, ok := b.bot().KVGet("k"); ok || b.bot().KVLen() != 1 || b.bot().KVBytes() != int64(len("otherx")) {
+		t.Errorf("%d keys of %d bytes after a deletion", b.bot().KVLen(), b.bot().KVBytes())
 	}
 	b.write(4, "k", "v1")
 	item, _ := b.bot().KVGet("k")

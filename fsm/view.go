@@ -186,6 +186,9 @@ func (kv *kv) KVGet(key string) (KVItem, bool) {
 	return item, true
 }
 
+// KVBytes returns the bytes that keys and values take.
+func (kv *kv) KVBytes() int64 { return kv.bytes }
+
 // KVRev returns the last version assigned. It rises with every write.
 func (kv *kv) KVRev() uint64 { return kv.rev }
 

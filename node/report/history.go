@@ -52,6 +52,12 @@ func (h *History) Overview(ctx context.Context) (api.Overview, error) {
 	}, nil
 }
 
+// Timeline implements admin.History.
+func (h *History) Timeline(ctx context.Context) []api.Happening {
+	h.collect(ctx)
+	return h.timeline()
+}
+
 // timeline returns the newest happenings of the timeline and of the replicated state.
 func (h *History) timeline() []api.Happening {
 	_, kept := h.stored()
