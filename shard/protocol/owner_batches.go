@@ -92,7 +92,9 @@ func isLarge(e *fsm.Event) bool { return len(e.Raw) > fsm.MaxBatch }
 
 // followAt reports whether further events may follow the batch in flight, and when to look at them next.
 func (o *Owner) followAt(now Time) (at Time, may bool) {
-	if !o.mayBeFollowed() {
+	// A node that isn't fresh runs no handler. What is committed for it waits until it counts as silent, whereas the
+	// next owner gets the other events from Discord at once.
+	if !o.mayBeFollowed() || !o.fresh(now) {
 		return 0, false
 	}
 	f := o.inflight

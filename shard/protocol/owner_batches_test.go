@@ -37,6 +37,15 @@ func TestEventsDoNotWaitForASlowCommit(t *testing.T) {
 	b.want(b.step(Tick{}), "Events(13..14)")
 }
 
+func TestNoBatchFollowsAtANodeThatIsNotFresh(t *testing.T) {
+	b := busyBench(t)
+	b.want(b.hear(12, slashCommand, ""), "Events(11..12)")
+	b.want(b.hear(13, discord.EventMessageCreate, ""), "")
+	b.now += slowCommit
+	b.o.SetFresh(b.now)
+	b.want(b.step(Tick{}), "")
+}
+
 func TestOwnerGoesBackToTheBatchThatHasFailed(t *testing.T) {
 	for name, tt := range map[string]struct {
 		answer      Answered
