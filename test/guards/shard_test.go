@@ -13,7 +13,7 @@ func shardGuards() []guard {
 		},
 		{
 			name: "limits/event", protects: "An event that no log takes doesn't hold up its shard.",
-			file: "shard/protocol/owner_io.go",
+			file: "shard/protocol/owner_steps.go",
 			cut:  "case in.TooLarge && o.skipOversized():",
 			with: "case in.TooLarge && o.inflight == nil:",
 			test: "TestOwnerPassesOverWhatIsTooLarge",
