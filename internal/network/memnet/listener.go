@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// backlog is how many streams wait to be accepted.
-const backlog = 128
+// backlog is how many streams wait to be accepted. Go listens with Linux's somaxconn, whose default this is.
+const backlog = 4096
 
 // listener hands out the far ends of streams.
 type listener struct {
