@@ -15,6 +15,8 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/network/authlimit"
+	"github.com/botnode/botnode/internal/network/connlimit"
+	"github.com/botnode/botnode/internal/network/sockowner"
 	"github.com/botnode/botnode/internal/operator/access"
 	"github.com/botnode/botnode/internal/operator/errs"
 )
@@ -30,7 +32,7 @@ type authenticator struct {
 // require rejects requests whose sender lacks the given right.
 //
 // A request with the node's own token, or with a token that the cluster has issued, has that token's right. If neither
-// the node nor the cluster has a token, any client that reaches the address has the admin right, unless a web page of
+// the node nor the cluster has a token, the node's own account and root have the admin right, unless a web page of
 // another site caused the request.
 func (a *authenticator) require(right fsm.AdminRight, next http.Handler) http.Handler {
 	open := sameSite(next)
@@ -86,7 +88,7 @@ func (a *authenticator) rightOf(r *http.Request) (right fsm.AdminRight, byToken 
 	header := r.Header.Get("Authorization")
 	if header == "" {
 		if a.nodeToken == "" && !a.tokens.any() {
-			return fsm.AdminAll, false, nil
+			return a.rightOfAccount(r)
 		}
 		return 0, false, errs.WithHint(errs.ErrUnauthorized, hintToken)
 	}
@@ -101,7 +103,7 @@ func (a *authenticator) rightOf(r *http.Request) (right fsm.AdminRight, byToken 
 		return right, true, nil
 	}
 	if a.nodeToken == "" && !a.tokens.any() {
-		return fsm.AdminAll, false, nil // any token passes where none is required
+		return a.rightOfAccount(r) // a token is ignored where none is required
 	}
 	now := time.Now()
 	if !a.failures.Allow(r.RemoteAddr, now) {
@@ -132,6 +134,17 @@ func (a *authenticator) rightOf(r *http.Request) (right fsm.AdminRight, byToken 
 		return 0, false, errs.WithHint(errs.ErrUnauthorized, hintNodeToken)
 	}
 	return 0, false, errs.WithHint(errs.ErrUnauthorized, hintToken)
+}
+
+// rightOfAccount is rightOf for a node that requires no token.
+func (a *authenticator) rightOfAccount(r *http.Request) (right fsm.AdminRight, byToken bool, err error) {
+	if a.insecure {
+		return fsm.AdminAll, false, nil
+	}
+	if err := sockowner.CheckCaller(connlimit.Of(r.Context())); err != nil {
+		return 0, false, errs.WithHint(fmt.Errorf("%w: %w", errs.ErrUnauthorized, err), access.HintOtherAccount)
+	}
+	return fsm.AdminAll, false, nil
 }
 
 // rightAfterSync catches up with the cluster and then looks the token up, because the token may have been issued after

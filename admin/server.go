@@ -16,6 +16,7 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/network/connlimit"
 	"github.com/botnode/botnode/internal/network/freebind"
+	"github.com/botnode/botnode/internal/network/sockowner"
 	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/trust"
 )
@@ -104,6 +105,10 @@ func NewServer(o ServerOptions) (*Server, error) {
 		if ln, err = Listen(o.flag(), o.Addr, o.Token != "" || o.Insecure || o.MetricsOnly); err != nil {
 			return nil, err
 		}
+	}
+	if !sockowner.IsAvailable() && o.Token == "" && !o.MetricsOnly {
+		o.Logger.Info("this system doesn't tell whose a connection is, so every account of the machine can use " +
+			"the admin API until an admin token exists")
 	}
 	tokens := &clusterTokens{state: o.Backend.Replica, log: o.Logger}
 	s := &Server{

@@ -122,6 +122,7 @@ func newApp(o Options) *app {
 	}}
 	if o.Host != nil {
 		a.HTTP = &http.Client{Transport: o.Host}
+		a.HasOwnNetwork = true
 		a.start.Signals = func() (<-chan os.Signal, func()) { return o.Host.Signals(), func() {} }
 	}
 	a.root = a.command()

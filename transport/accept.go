@@ -11,6 +11,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/botnode/botnode/internal/base/pause"
+	"github.com/botnode/botnode/internal/network/sockowner"
 )
 
 // acceptLoop accepts connections until Close.
@@ -101,6 +102,12 @@ func (t *Transport) handshake(raw net.Conn) (*Conn, kind, error) {
 	h, err := readHeader(wrapped)
 	if err != nil {
 		return nil, 0, t.refuseOtherProtocol(raw, err)
+	}
+	if err := t.checkAccount(raw, sockowner.CheckCaller); err != nil {
+		if refused, isOther := errors.AsType[*RefusedError](err); isOther {
+			_, _ = raw.Write(t.header(answerRefused, refused.Message).append(nil))
+		}
+		return nil, 0, err
 	}
 	release, answer, note := t.answerHello(wrapped, h)
 	if _, err := wrapped.Write(t.header(answer, note).append(nil)); err != nil {

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/botnode/botnode/internal/network/sockowner"
 )
 
 // dial connects to addr and does the dialling side's handshake. Every error means that nothing but the hello was sent.
@@ -77,6 +79,9 @@ func (t *Transport) dialHedged(ctx context.Context, addr string) (net.Conn, erro
 
 // sendHello sends the hello and reads the answer.
 func (t *Transport) sendHello(ctx context.Context, raw net.Conn, addr string, k kind) (*Conn, error) {
+	if err := t.checkAccount(raw, sockowner.CheckListener); err != nil {
+		return nil, err
+	}
 	deadline, _ := ctx.Deadline()
 	if err := raw.SetDeadline(deadline); err != nil {
 		return nil, err

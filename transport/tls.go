@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"maps"
 	"net"
+
+	"github.com/botnode/botnode/internal/network/sockowner"
 )
 
 // Credentials authenticate this node and verify others. They are consulted for each connection, so that keys can be
@@ -162,6 +164,20 @@ func (t *Transport) checkIdentity(c net.Conn, h header) (kind, string) {
 			id, h.id)
 	}
 	return answerOK, ""
+}
+
+// checkAccount takes the place of certificates in a cluster without TLS, all of whose nodes are on this machine: the
+// other end must belong to this node's account or to root.
+func (t *Transport) checkAccount(raw net.Conn, check func(net.Conn) error) error {
+	if t.opts.Credentials != nil || t.opts.Insecure {
+		return nil
+	}
+	err := check(raw)
+	if _, isOther := errors.AsType[*sockowner.OtherError](err); isOther {
+		return &RefusedError{Reason: ErrRefused, Addr: raw.RemoteAddr().String(),
+			Message: err.Error() + ": run all nodes under one account, or start them with --cluster-tls"}
+	}
+	return err
 }
 
 // refusePlainly refuses a caller when only one of the two ends uses TLS. It answers in plain text, which the caller can

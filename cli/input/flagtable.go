@@ -278,6 +278,8 @@ var globalFlags = []FlagDef{
 	{Scope: ScopeGlobal, Name: "http-ca", Value: "FILE", Def: "",
 		Usage: "CA certificates to trust for HTTPS, in PEM, such as the output of botnode tls ca " +
 			"(default: the system's)"},
+	{Scope: ScopeGlobal, Name: "http-account", Value: "NAME", Def: "",
+		Usage: "account that runs the node at a loopback address, if that isn't yours, root or botnode's service"},
 	{Scope: ScopeGlobal, Name: "bot", Value: "NAME", Def: "",
 		Usage: "bot to act on, if the cluster has several"},
 }

@@ -31,6 +31,8 @@ type Caller struct {
 	Flags   func() *pflag.FlagSet // the global flags
 	HTTP    *http.Client
 	Target  Target // set when the command begins
+	// HasOwnNetwork says that HTTP doesn't use the machine's sockets.
+	HasOwnNetwork bool
 	// IsForSetup marks a deploy that `botnode setup` runs.
 	IsForSetup bool
 	// Intercept may run a command in place of its usual body, as for a bot in Go. It reports whether it has.
@@ -52,6 +54,9 @@ func (a *Caller) Client(ctx context.Context, to Target) (c *api.Client, release 
 		if c.HTTP, err = clientWithCA(ca); err != nil {
 			return nil, nil, err
 		}
+	} else if !a.HasOwnNetwork && mayReachOtherAccount(to) {
+		c.HTTP = clientForAccount(input.Text(fs, "http-account"))
+		release = c.HTTP.CloseIdleConnections
 	}
 	c.HTTP = notingStale(a.Printer, c.HTTP)
 	return c, release, nil

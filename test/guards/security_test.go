@@ -13,8 +13,8 @@ func securityGuards() []guard {
 		{
 			name: "security/token-needed", protects: "Once the cluster has an admin token, no node answers without one.",
 			file: "admin/auth.go",
-			cut:  "if a.nodeToken == \"\" && !a.tokens.any() {\n\t\t\treturn fsm.AdminAll, false, nil\n\t\t}\n\t\treturn 0,",
-			with: "if a.nodeToken == \"\" {\n\t\t\treturn fsm.AdminAll, false, nil\n\t\t}\n\t\treturn 0,",
+			cut:  "if a.nodeToken == \"\" && !a.tokens.any() {\n\t\t\treturn a.rightOfAccount(r)\n\t\t}\n\t\treturn 0,",
+			with: "if a.nodeToken == \"\" {\n\t\t\treturn a.rightOfAccount(r)\n\t\t}\n\t\treturn 0,",
 			test: "TestWhoNeedsAToken",
 		},
 		{

@@ -8,14 +8,18 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/internal/hosts/instance"
 	"github.com/botnode/botnode/internal/hosts/ssh"
 	"github.com/botnode/botnode/internal/hosts/tunnel"
 	"github.com/botnode/botnode/internal/operator/errs"
@@ -216,5 +220,42 @@ func TestWhatALoginPrints(t *testing.T) {
 		if !strings.HasSuffix(fmt.Sprint(err), words) || errs.Hint(err) != "name the host as ubuntu@"+l.host.Name {
 			t.Errorf("a forced command: %v, with the hint %q", err, errs.Hint(err))
 		}
+	}
+}
+
+func TestNoRequestGoesToAnotherAccountAtTheNodesPort(t *testing.T) {
+	l := newLoginLab(t, 1)
+	l.on(l.a, "useradd --system botnode-2; useradd --uid 54321 neighbour")
+	second, err := instance.Parse("2")
+	must(t, err)
+	for account, wantErr := range map[string]string{"botnode-2": "", "neighbour": "the account with the uid 54321 listens"} {
+		uid, err := strconv.Atoi(l.on(l.a, "id -u "+account))
+		must(t, err)
+		ln, err := l.a.Listen("tcp", second.AdminAddr())
+		must(t, err)
+		node := &http.Server{
+			Handler: http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+				if wantErr != "" && r.URL.Path != "/readyz" {
+					t.Errorf("%s has got a request", account)
+				}
+			}),
+			ConnContext: func(ctx context.Context, c net.Conn) context.Context {
+				socket, _ := c.(*net.TCPConn).SyscallConn()
+				_ = socket.Control(func(fd uintptr) { _ = syscall.Fchown(int(fd), uid, uid) })
+				return ctx
+			},
+		}
+		go func() { _ = node.Serve(ln) }()
+		through := tunnel.New(tunnel.Node{Host: l.host, Instance: second})
+		req, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, tunnel.URL, nil)
+		res, err := through.RoundTrip(req)
+		if err == nil {
+			_ = res.Body.Close()
+		}
+		if (err == nil) != (wantErr == "") || !strings.Contains(fmt.Sprint(err), wantErr) {
+			t.Errorf("%s: %v", account, err)
+		}
+		through.Close()
+		must(t, node.Close())
 	}
 }

@@ -59,6 +59,16 @@ func (i Instance) suffix() string {
 // Name is the name of the service, and of its user and group.
 func (i Instance) Name() string { return "botnode" + i.suffix() }
 
+// IsName reports whether a text is the Name of an instance.
+func IsName(text string) bool {
+	for i := range All() {
+		if i.Name() == text {
+			return true
+		}
+	}
+	return false
+}
+
 // SettingsDir has the node's variables, its admin token, and what setup has installed.
 func (i Instance) SettingsDir() string { return "/etc/" + i.Name() }
 

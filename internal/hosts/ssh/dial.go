@@ -24,6 +24,8 @@ func Dial(ctx context.Context, h Host, address string) net.Conn {
 		stdin:   far,
 		stdout:  far,
 		group:   ownGroup(),
+
+		isImpatient: true,
 	}
 	// Closing the pipe ends both directions of copying, also one that waits for this connection's reader.
 	context.AfterFunc(ctx, func() { _ = far.Close() })

@@ -31,6 +31,8 @@ type process struct {
 	stdin   io.Reader // may be nil
 	stdout  io.Writer // may be nil
 	group   *syscall.SysProcAttr
+	// isImpatient keeps the process from waiting for a firewall's limit on logins.
+	isImpatient bool
 }
 
 // run returns when ssh has ended and all of its output is written. It copies the input and the output by itself:
@@ -65,7 +67,7 @@ func (p process) tryUntilThrough(ctx context.Context, input *os.File) error {
 		switch {
 		case through:
 			return err
-		case isLimited && len(p.line) > 0:
+		case isLimited && !p.isImpatient:
 			if err := limit.Wait(ctx); err != nil {
 				return err
 			}

@@ -37,6 +37,8 @@ type Script struct {
 	Root   bool
 	Stdin  io.Reader // the only way for secrets; may be nil
 	Stdout io.Writer // may be nil
+	// IsImpatient makes Run fail with a *LimitError, as Dial does, instead of waiting for a firewall's limit.
+	IsImpatient bool
 }
 
 // Greet logs in to a host and does nothing there. If the user's configuration says so, ssh asks at the terminal
@@ -53,7 +55,8 @@ func Run(ctx context.Context, h Host, s Script) error {
 	if s.Root {
 		words = append([]string{"sh", "-c", asRoot, "sh"}, words...)
 	}
-	return process{host: h, line: lineOf(words...), stdin: s.Stdin, stdout: s.Stdout}.run(ctx)
+	p := process{host: h, line: lineOf(words...), stdin: s.Stdin, stdout: s.Stdout, isImpatient: s.IsImpatient}
+	return p.run(ctx)
 }
 
 // lineOf returns the line with which a host's login shell prints beginMark, and runs a command.

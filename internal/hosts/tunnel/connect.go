@@ -102,7 +102,14 @@ func (t *Tunnel) try(ctx context.Context, n Node) attempt {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	keep := context.AfterFunc(ctx, func() { _ = conn.Close() })
+	answered := make(chan struct{})
+	checked := make(chan error, 1)
+	go func() { checked <- t.check(ctx, n, answered) }()
 	ready, err := probe(conn)
+	close(answered)
+	if err == nil {
+		err = <-checked
+	}
 	if !keep() {
 		return attempt{err: fmt.Errorf("%s: no answer in time", h)}
 	}

@@ -35,6 +35,7 @@ const stayFor = 3 * time.Second
 type Tunnel struct {
 	transport *http.Transport
 	dial      func(context.Context, ssh.Host, string) net.Conn
+	check     func(context.Context, Node, <-chan struct{}) error // checkAccount, or a test's
 	life      context.Context //nolint:containedctx // connections outlive the requests that have opened them
 	close     context.CancelFunc
 
@@ -51,7 +52,7 @@ type hostConn struct {
 
 // New returns a Tunnel to one or more nodes. It connects at its first request.
 func New(nodes ...Node) *Tunnel {
-	t := &Tunnel{dial: ssh.Dial, nodes: slices.Clone(nodes)}
+	t := &Tunnel{dial: ssh.Dial, check: checkAccount, nodes: slices.Clone(nodes)}
 	t.life, t.close = context.WithCancel(context.Background())
 	t.transport = &http.Transport{
 		DialContext: t.connectPatiently, MaxIdleConnsPerHost: 6, IdleConnTimeout: time.Minute,

@@ -38,6 +38,7 @@ func newTunnel(t *testing.T, states ...string) (*Tunnel, *fakeHosts) {
 	hosts := &fakeHosts{states: states}
 	tunnel := New(Node{Host: ssh.Host{Name: "a"}}, Node{Host: ssh.Host{Name: "b"}}, Node{Host: ssh.Host{Name: "c"}})
 	tunnel.dial = hosts.dial
+	tunnel.check = func(context.Context, Node, <-chan struct{}) error { return nil }
 	t.Cleanup(tunnel.Close)
 	return tunnel, hosts
 }

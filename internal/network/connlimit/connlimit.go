@@ -37,6 +37,12 @@ func Conn(ctx context.Context, c net.Conn) context.Context {
 	return context.WithValue(ctx, connKey{}, c)
 }
 
+// Of returns the connection that Conn has put into a request's context, or nil.
+func Of(ctx context.Context) net.Conn {
+	c, _ := ctx.Value(connKey{}).(net.Conn)
+	return c
+}
+
 // State implements http.Server.ConnState.
 func (l *Limiter) State(c net.Conn, state http.ConnState) {
 	switch state {
@@ -73,10 +79,9 @@ func (l *Limiter) add(c net.Conn) net.Conn {
 
 // MarkActive notes that a connection has sent a whole request.
 func (l *Limiter) MarkActive(ctx context.Context) {
-	c, _ := ctx.Value(connKey{}).(net.Conn)
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.removeSilent(c)
+	l.removeSilent(Of(ctx))
 }
 
 // Counts returns how many connections there are, and how many of them are silent.

@@ -17,7 +17,7 @@ const (
 	// the cluster's membership.
 	AdminAll
 	// AdminDeploy lets its holder read, replace a worker's code and files, and restart or stop the worker. No other
-	// right includes it, since a cluster without tokens gives AdminAll to whoever reaches it.
+	// right includes it, since a cluster without tokens gives AdminAll to the node's account.
 	AdminDeploy
 	// AdminOperateOrDeploy is no right of a token. It is what a request needs that either of those rights allows.
 	AdminOperateOrDeploy
@@ -34,6 +34,11 @@ const (
 	useDeployToken = "; then deploy with BOTNODE_ADMIN_TOKEN_FILE=deploy-token, " +
 		"and without BOTNODE_ADMIN_TOKEN"
 )
+
+// HintOtherAccount says how an account other than the node's gets in.
+const HintOtherAccount = "without a token, only the node's own account and root get in. " +
+	"One of them can run `botnode admin-token create ops --right admin --out ops-token`, " +
+	"and then create a token for each other account. Prometheus needs no token at the node's --metrics-addr"
 
 // adminRightNames are the names of the rights, as operators write them.
 var adminRightNames = [...]string{AdminRead: "read", AdminOperate: "operator", AdminAll: "admin", AdminDeploy: "deploy"}
