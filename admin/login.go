@@ -1,8 +1,11 @@
 package admin
 
 import (
+	"context"
 	"encoding/base64"
 	"encoding/json"
+	"fmt"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"strings"
@@ -16,7 +19,8 @@ import (
 
 // The console logs in with an admin token. The browser keeps the token in an encrypted cookie, so
 // neither the page nor a reader of the browser's files learns it. Each request is checked against
-// the token itself, so revoking the token takes effect at once.
+// the token itself, so revoking the token takes effect at once. A login keeps its id from cookie to pass to cookie, so
+// that a logout ends them all.
 
 // loginTTL is how long a login lasts. passTTL is how long a pass is valid: the ticket with which the console logs in at
 // another node when its own node has died.
@@ -24,6 +28,9 @@ const (
 	loginTTL = 7 * 24 * time.Hour
 	passTTL  = 2 * time.Minute
 )
+
+// clockSlack is how much longer than a login its end is remembered, since the nodes' clocks may differ.
+const clockSlack = 24 * time.Hour
 
 // The purposes that a token is sealed for: a pass can't be used as a cookie.
 const (
@@ -40,9 +47,15 @@ type Sealer interface {
 
 // login is the content of a sealed cookie or pass.
 type login struct {
+	ID    uint64 `json:"id"`
 	Token string `json:"token"`
 	Until int64  `json:"until"` // Unix seconds
 }
+
+func newLogin(token string) login { return login{ID: rand.Uint64() | 1, Token: token} }
+
+// loginKey is the key of a request's login in its context.
+type loginKey struct{}
 
 // logins manages the console's logins.
 type logins struct {
@@ -51,10 +64,11 @@ type logins struct {
 	secret trust.Secret // encrypts where there is no sealer
 }
 
-// seal encrypts a token with the key that all nodes share. If there is no such key, seal uses this node's private key
+// seal encrypts a login with the key that all nodes share. If there is no such key, seal uses this node's private key
 // when own is set, and returns "" otherwise.
-func (l *logins) seal(purpose, token string, life time.Duration, own bool) string {
-	plain, _ := json.Marshal(login{token, time.Now().Add(life).Unix()}) // plain fields
+func (l *logins) seal(purpose string, in login, life time.Duration, own bool) string {
+	in.Until = time.Now().Add(life).Unix()
+	plain, _ := json.Marshal(in) // plain fields
 	if l.sealer != nil {
 		if box, ok := l.sealer.Seal(purpose, plain); ok {
 			return base64.RawURLEncoding.EncodeToString(box)
@@ -66,11 +80,11 @@ func (l *logins) seal(purpose, token string, life time.Duration, own bool) strin
 	return base64.RawURLEncoding.EncodeToString(l.secret.Seal("login", purpose, plain))
 }
 
-// unseal returns the token that seal encrypted, or "" if text is invalid or has expired.
-func (l *logins) unseal(purpose, text string) string {
+// unseal returns the login that seal encrypted. Its token is "" if text is invalid, or the login is over.
+func (l *logins) unseal(purpose, text string) login {
 	box, err := base64.RawURLEncoding.DecodeString(text)
 	if err != nil {
-		return ""
+		return login{}
 	}
 	plain := []byte(nil)
 	ok := false
@@ -79,14 +93,19 @@ func (l *logins) unseal(purpose, text string) string {
 	}
 	if !ok {
 		if plain, err = l.secret.Unseal("login", purpose, box); err != nil {
-			return ""
+			return login{}
 		}
 	}
 	var in login
-	if json.Unmarshal(plain, &in) != nil || time.Now().Unix() >= in.Until {
-		return ""
+	if json.Unmarshal(plain, &in) != nil || in.ID == 0 || time.Now().Unix() >= in.Until {
+		return login{}
 	}
-	return in.Token
+	hasEnded := false
+	l.auth.tokens.state.View(func(st *fsm.State) { hasEnded = st.AdminTokens().HasEnded(in.ID) })
+	if hasEnded {
+		return login{}
+	}
+	return in
 }
 
 // cookieName returns the name of the login cookie. The name includes the port, because a browser shares cookies between
@@ -105,9 +124,9 @@ func (l *logins) byCookie(next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
-		if token := l.unseal(inCookie, c.Value); token != "" {
-			r = r.Clone(r.Context())
-			r.Header.Set("Authorization", "Bearer "+token)
+		if in := l.unseal(inCookie, c.Value); in.Token != "" {
+			r = r.Clone(context.WithValue(r.Context(), loginKey{}, in))
+			r.Header.Set("Authorization", "Bearer "+in.Token)
 		}
 		next.ServeHTTP(w, r)
 	})
@@ -124,7 +143,11 @@ func (l *logins) get(q *request) error {
 	out := api.Session{Right: right.String()}
 	if token := tokenOf(q.Request); token != "" {
 		out.Token = true
-		out.Pass = l.seal(inPass, token, passTTL, false)
+		in, byCookie := q.Context().Value(loginKey{}).(login)
+		if !byCookie {
+			in = newLogin(token)
+		}
+		out.Pass = l.seal(inPass, in, passTTL, false)
 	}
 	return q.json(out)
 }
@@ -138,26 +161,37 @@ func (l *logins) login(q *request) error {
 	if err := q.body(&b); err != nil {
 		return err
 	}
+	in := newLogin(b.Token)
 	if b.Pass != "" {
-		b.Token = l.unseal(inPass, b.Pass)
+		in = l.unseal(inPass, b.Pass)
 	}
-	if b.Token == "" {
+	if in.Token == "" {
 		return errs.WithHint(errs.ErrUnauthorized, "log in with an admin token")
 	}
 	r := q.Clone(q.Context())
-	r.Header.Set("Authorization", "Bearer "+b.Token)
+	r.Header.Set("Authorization", "Bearer "+in.Token)
 	right, byToken, err := l.auth.rightOf(r)
 	if err != nil {
 		return err
 	}
 	if byToken {
-		setCookie(q, l.seal(inCookie, b.Token, loginTTL, true), int(loginTTL.Seconds()))
+		setCookie(q, l.seal(inCookie, in, loginTTL, true), int(loginTTL.Seconds()))
 	}
 	return q.json(api.Session{Right: right.String(), Token: byToken})
 }
 
 func (l *logins) logout(q *request) error {
 	setCookie(q, "", -1)
+	in, isLoggedIn := q.Context().Value(loginKey{}).(login)
+	if !isLoggedIn {
+		return q.done(nil)
+	}
+	now := time.Now()
+	end := &fsm.EndLogin{ID: in.ID, At: now.Unix(), Until: now.Add(loginTTL + clockSlack).Unix()}
+	if _, err := q.change(func(*fsm.State) (fsm.Command, error) { return end, nil }); err != nil {
+		return q.done(errs.WithHint(fmt.Errorf("only this browser is logged out: %w", err),
+			"a copy of its cookie stays valid until you revoke the admin token"))
+	}
 	return q.done(nil)
 }
 

@@ -79,9 +79,6 @@ func TestLogin(t *testing.T) {
 	if a := ask(t, "GET", base+"/v1/session", "", "Cookie", cookie); strings.Contains(a.body, "pass") {
 		t.Errorf("a pass that no other node can read: %s", a.body)
 	}
-	if a := ask(t, "DELETE", base+"/v1/session", "", "Cookie", cookie); !strings.Contains(a.header.Get("Set-Cookie"), "Max-Age=0") {
-		t.Errorf("logging out: %v", a.header)
-	}
 	f.apply(&fsm.DropAdminToken{Name: "r", Hash: testToken("r").Hash()})
 	if a := ask(t, "GET", base+"/v1/status", "", "Cookie", cookie); a.status != http.StatusUnauthorized {
 		t.Errorf("its token is revoked, and it gets %d", a.status)
@@ -110,5 +107,40 @@ func TestPass(t *testing.T) {
 		if _, a := logIn(t, two, `{"pass":"`+bad+`"}`); a.status != http.StatusUnauthorized {
 			t.Errorf("pass %q: %d", bad, a.status)
 		}
+	}
+}
+
+func TestLogoutEndsEveryCopyOfALogin(t *testing.T) {
+	t.Parallel()
+	f := withTokens(t)
+	byToken := `{"token":"` + ofCluster("r") + `"}`
+	options := ServerOptions{Backend: f.backend(), Sealer: common{}}
+	one := serve(t, options)
+	two := serve(t, options)
+	cookie, _ := logIn(t, one, byToken)
+	ofAnotherBrowser, _ := logIn(t, one, byToken)
+	_, pass, _ := strings.Cut(ask(t, "GET", one+"/v1/session", "", "Cookie", cookie).body, `"pass":"`)
+	pass, _, _ = strings.Cut(pass, `"`)
+	byPass := `{"pass":"` + pass + `"}`
+	atOtherNode, _ := logIn(t, two, byPass)
+	statusAt := func(base, cookie string) int { return ask(t, "GET", base+"/v1/status", "", "Cookie", cookie).status }
+	if statusAt(one, cookie) != http.StatusOK || statusAt(two, atOtherNode) != http.StatusOK {
+		t.Fatal("the logins don't work")
+	}
+
+	a := ask(t, "DELETE", one+"/v1/session", "", "Cookie", cookie)
+	if a.status/100 != 2 || !strings.Contains(a.header.Get("Set-Cookie"), "Max-Age=0") {
+		t.Errorf("logging out: %d %s %v", a.status, a.body, a.header)
+	}
+	_, again := logIn(t, two, byPass)
+	for name, status := range map[string]int{
+		"the cookie": statusAt(one, cookie), "the other node's": statusAt(two, atOtherNode), "the pass": again.status,
+	} {
+		if status != http.StatusUnauthorized {
+			t.Errorf("%s gets %d", name, status)
+		}
+	}
+	if status := statusAt(one, ofAnotherBrowser); status != http.StatusOK {
+		t.Errorf("another login with the token gets %d", status)
 	}
 }

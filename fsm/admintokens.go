@@ -44,6 +44,7 @@ type AdminTokens struct {
 	// Rev counts the changes of the tokens.
 	Rev    uint64
 	byName map[string]AdminToken
+	ended  []endedLogin // replaced, never changed in place
 }
 
 // AdminTokens returns the cluster's admin tokens.
@@ -74,7 +75,7 @@ func (t *AdminTokens) manageableWithout(without string) bool {
 }
 
 func (t *AdminTokens) clone() AdminTokens {
-	return AdminTokens{Rev: t.Rev, byName: maps.Clone(t.byName)}
+	return AdminTokens{Rev: t.Rev, byName: maps.Clone(t.byName), ended: t.ended}
 }
 
 func (t *AdminTokens) wire(x codec) {

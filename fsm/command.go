@@ -172,6 +172,7 @@ const (
 	// Admin tokens, the bots' tokens, and state hashes.
 	KindPutAdminToken  Kind = 80
 	KindDropAdminToken Kind = 81
+	KindEndLogin       Kind = 150
 	KindSetBotToken    Kind = 83
 	KindStateHash      Kind = 85
 	KindHoldBots       Kind = 86
@@ -330,6 +331,7 @@ var table = map[Kind]func() Command{
 
 	KindPutAdminToken:  func() Command { return new(PutAdminToken) },
 	KindDropAdminToken: func() Command { return new(DropAdminToken) },
+	KindEndLogin:       func() Command { return new(EndLogin) },
 	KindSetBotToken:    func() Command { return new(SetBotToken) },
 	KindStateHash:      func() Command { return new(StateHash) },
 }

@@ -47,7 +47,7 @@
 //
 //   - Requests to Discord: remembered_answers*.go, step_names.go, interactions.go, deferrals.go
 //   - The proxy's clients: client*.go
-//   - Certificates and tokens: certificates*.go, admintokens.go, bottokens.go
+//   - Certificates and tokens: certificates*.go, admintokens.go, logins.go, bottokens.go
 //   - Erasures: erase*.go
 //   - The list of errors: errorlist*.go, distinct.go
 //

@@ -413,7 +413,9 @@ func (g *gen) trust(s *State) Command {
 // tokens draws what becomes of admin tokens and of bots' sealed tokens.
 func (g *gen) tokens(s *State) Command {
 	name, hash := oneOf(g, "name", []string{"a", "b"}), [32]byte{byte(g.n("hash", 1, 2))}
-	switch g.n("tokens", 0, 2) {
+	switch g.n("tokens", 0, 3) {
+	case 3:
+		return &EndLogin{ID: uint64(g.n("login", 1, 3)), At: int64(g.n("at", 0, 9)), Until: int64(g.n("until", 0, 9))}
 	case 0:
 		return &PutAdminToken{Rev: g.near(s.AdminTokens().Rev), Token: AdminToken{Name: name, Hash: hash, Right: AdminRight(g.n("right", 1, 3)), At: 5, Expires: int64(g.n("expires", 0, 1))}}
 	case 1:

@@ -100,6 +100,8 @@ var rulesOf = map[Kind]uint64{
 	KindReportDrained: rulesDrainsOn,
 	KindForgetPermit:  rulesOldPermits,
 
+	KindEndLogin: rulesLogouts,
+
 	KindErase:        rulesErasure,
 	KindErased:       rulesErasure,
 	KindExpireEvents: rulesErasure,
@@ -245,6 +247,8 @@ const (
 	rulesLoading = 13 // a worker's copy that is still loading may be active, and its start isn't over yet
 
 	rulesDrainsOn = 13 // a worker's copy that a signal stops, and that has no successor, runs new events until it ends
+
+	rulesLogouts = 13 // a logout from the console ends all copies of its cookie
 
 	rulesNeededHome = 13 // a worker may return to its home node without the setting failback
 

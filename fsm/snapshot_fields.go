@@ -44,6 +44,12 @@ var addedFields = [...]savedField{
 		field:   func(b *Bot) *bool { return &b.HasForgottenPermit },
 		wire:    codec.bool,
 	},
+	6: addedField[AdminTokens, []endedLogin]{
+		rules:   rulesLogouts,
+		holders: func(s *State) []*AdminTokens { return []*AdminTokens{&s.adminTokens} },
+		field:   func(t *AdminTokens) *[]endedLogin { return &t.ended },
+		wire:    wireEndedLogins,
+	},
 }
 
 // savedField is an addedField of any type.

@@ -138,6 +138,8 @@ func (c *consoleRelay) passOn(w http.ResponseWriter, r *http.Request) {
 		switch r.Method + " " + r.URL.EscapedPath() {
 		case "GET /v1/session":
 			w.Header().Set(mayRollBackHeader, "true")
+		case "DELETE /v1/session":
+			c.cookie.Store(nil) // or a copy of the cookie could still roll back
 		case "POST /v1/releases/rollback":
 			r = r.Clone(r.Context())
 			r.Header.Set("Authorization", "Bearer "+c.to.DeployToken)
