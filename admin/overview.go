@@ -73,7 +73,7 @@ func (o *overviews) get(ctx context.Context, withText bool) (plain, gzipped []by
 
 func encodeOverview(v api.Overview, withText bool) encodedOverview {
 	if !withText {
-		v.Status = statusWithoutOutput(v.Status)
+		v.Status = StatusWithoutOutput(v.Status)
 		v.Timeline = timelineWithoutText(v.Timeline)
 	}
 	plain := wire.EncodeJSON(v)

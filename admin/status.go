@@ -44,7 +44,7 @@ type reportRoutes struct{ Reporter }
 func (r reportRoutes) visibleStatus(q *request) (api.Status, error) {
 	st, err := r.Status(q.Context())
 	if !q.seesOutput() {
-		st = statusWithoutOutput(st)
+		st = StatusWithoutOutput(st)
 	}
 	return st, err
 }

@@ -29,8 +29,8 @@ func (q *request) errorText(err string) string {
 
 func hideOutput(why *string) { *why = errpattern.WithoutOutput(*why, api.HiddenText) }
 
-// statusWithoutOutput returns a copy of a status without the last lines of its workers.
-func statusWithoutOutput(st api.Status) api.Status {
+// StatusWithoutOutput returns a copy of a status without the last lines of its workers.
+func StatusWithoutOutput(st api.Status) api.Status {
 	st.Problems = slices.Clone(st.Problems)
 	st.Bots = slices.Clone(st.Bots)
 	for i := range st.Problems {

@@ -18,7 +18,7 @@ func (a viewCommands) debug() *cobra.Command {
 		Long: "Write a zip file with a directory for each node: its status, recent log, goroutines, " +
 			"CPU and heap profiles, settings, bot configurations and metrics. " +
 			"FILE defaults to botnode-debug-TIME.zip.\n\n" +
-			"The bundle omits tokens, keys, passwords, and the data that the bot stores or receives. " +
+			"The bundle omits tokens, keys, passwords, and all that the bot prints, stores or receives. " +
 			"It includes node names, addresses and guild IDs. Requires the admin right.",
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 1 {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 	"go.uber.org/zap"
+	"go.uber.org/zap/zapcore"
 
 	"github.com/botnode/botnode/cli/input"
 	"github.com/botnode/botnode/cli/terminal"
@@ -193,9 +194,10 @@ func (c *Config) LogNotes(log *zap.Logger) {
 // Logger makes the node's log. Its tail is kept in memory.
 func (a *Starter) Logger(c *Config) *zap.Logger {
 	c.self.log = logtail.New(MaxLogTail)
-	log := a.newLogger(c.LogConfig, c.self.log, c.Node.Hide)
+	log := a.newLogger(c.LogConfig, c.Node.Hide)
 	c.logDropped = a.queue.Dropped
-	return log
+	tail := c.loggerTo(hidingWriter{c.self.log, c.Node.Hide})
+	return zap.New(zapcore.NewTee(log.Core(), logtail.WithoutBotsText(tail.Core())))
 }
 
 // classify marks configuration errors, which a restart can't cure, as usage errors.

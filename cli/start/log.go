@@ -44,9 +44,9 @@ func logLevel(text string) (zapcore.Level, error) {
 	return level, nil
 }
 
-// newLogger returns a logger that writes to standard error and to tail. hide removes secrets from each line. newLogger
-// also puts a queue in front of standard error, so that from now on no write blocks on a slow reader.
-func (a *Starter) newLogger(c LogConfig, tail io.Writer, hide func(string) string) *zap.Logger {
+// newLogger returns a logger that writes to standard error. hide removes secrets from each line. newLogger also puts a
+// queue in front of standard error, so that from now on no write blocks on a slow reader.
+func (a *Starter) newLogger(c LogConfig, hide func(string) string) *zap.Logger {
 	out := a.ErrOut
 	a.queue = &logqueue.Queue{Out: out, Notice: c.droppedLine, Direct: a.Options.Host != nil || isFile(out)}
 	a.ErrOut = a.queue
@@ -54,7 +54,7 @@ func (a *Starter) newLogger(c LogConfig, tail io.Writer, hide func(string) strin
 	if terminal.IsTerminal(out) {
 		shown = terminal.VisibleJSON{To: shown} // handlers log what users have written
 	}
-	return c.loggerTo(hidingWriter{io.MultiWriter(tail, terminal.RenamingWriter{Printer: a.Printer, To: shown}), hide})
+	return c.loggerTo(hidingWriter{terminal.RenamingWriter{Printer: a.Printer, To: shown}, hide})
 }
 
 // FlushLog writes the queued log lines to standard error. It is called before the process ends.

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"slices"
@@ -86,7 +85,7 @@ func (a *Starter) runOptions(fs *pflag.FlagSet, command []string) (o worker.Opti
 	admins, _ := a.Env("BOTNODE_ADMIN_TOKEN")
 	o.Environment = worker.Environment{Variables: a.Options.Environ(), Secrets: []string{o.Key, admins}}
 	o.Hide = redact.New(o.Environment.Secrets)
-	o.Logger = a.newLogger(log, io.Discard, o.Hide).Named("worker")
+	o.Logger = a.newLogger(log, o.Hide).Named("worker")
 	warnOfReadable(o.Logger, input.Text(fs, "client-key-file"))
 	return o, nil
 }

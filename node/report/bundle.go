@@ -92,7 +92,7 @@ func (c *Cluster) localArchive(ctx context.Context, profile time.Duration) ([]by
 	for _, file := range []struct {
 		name string
 		v    any
-	}{{"status.json", status}, {"bots.json", c.configurations()}} {
+	}{{"status.json", admin.StatusWithoutOutput(status)}, {"bots.json", c.configurations()}} {
 		text, err := json.MarshalIndent(file.v, "", " ")
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", file.name, err)

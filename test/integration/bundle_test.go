@@ -63,8 +63,9 @@ func TestBundle(t *testing.T) {
 			t.Errorf("%s doesn't have %q: %.300s", name, want, text)
 		}
 	}
-	if all := string(files["joe/log.txt"]) + string(files["mike/log.txt"]); !strings.Contains(all, "example.org/?key=[hidden]") {
-		t.Error("the log doesn't tell of the handler's failure")
+	all := string(files["joe/log.txt"]) + string(files["mike/log.txt"])
+	if !strings.Contains(all, "handler_failed") || strings.Contains(all, "example.org") {
+		t.Error("the log has to tell of the handler's failure, and not to quote its error")
 	}
 }
 
