@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/botnode/botnode/cli/input"
+	"github.com/botnode/botnode/cli/terminal"
 )
 
 // helpWidth is the width of all help, in columns.
@@ -42,6 +43,9 @@ var rootGroups = []commandGroup{
 
 // setHelp gives all commands grouped and wrapped help, except an author's commands that have their own templates.
 func setHelp(root *cobra.Command, short everyday) {
+	root.InitDefaultHelpCmd()
+	help, _, _ := root.Find([]string{"help"}) // it was just added
+	help.Args = terminal.CheckHelpTopic
 	templateHelp := root.HelpFunc()
 	templateUsage := root.UsageFunc()
 	root.SetHelpFunc(func(c *cobra.Command, args []string) {

@@ -281,7 +281,7 @@ func setCatchUpTime(c BotConfig, v string) error {
 	d, err := userinput.Duration(v)
 	tooShort := d != 0 && d < time.Second
 	if err != nil || tooShort {
-		return fmt.Errorf("invalid duration %q: must be at least 1s, or 0 for the default", v)
+		return fmt.Errorf("invalid duration %q: must have a unit, and be at least 1s, or 0 for the default", v)
 	}
 	c.CatchUpMS = d.Milliseconds()
 	return nil

@@ -37,6 +37,15 @@ func MarkUsageErrors(c *cobra.Command) {
 	}
 }
 
+// CheckHelpTopic is the Args of the command help, which would otherwise answer a mistyped name with the general help.
+func CheckHelpTopic(help *cobra.Command, words []string) error {
+	topic, rest, err := help.Root().Find(words)
+	if err == nil && len(rest) > 0 && topic.HasSubCommands() {
+		return unknownCommandError(topic, rest[0])
+	}
+	return err
+}
+
 // pm2Commands says what to use instead of those commands of pm2 that botnode lacks.
 var pm2Commands = map[string]string{
 	"ls":       "use `botnode status`",

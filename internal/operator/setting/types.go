@@ -96,7 +96,8 @@ func Duration(least, most time.Duration) Type {
 	parse := func(text string) (Value, error) {
 		d, err := userinput.Duration(text)
 		if err != nil || d < least || d > most {
-			return "", fmt.Errorf("invalid duration %q: must be between %s and %s", text, brief(least), brief(most))
+			return "", fmt.Errorf("invalid duration %q: must have a unit, and be between %s and %s",
+				text, brief(least), brief(most))
 		}
 		return Value(d.String()), nil
 	}
