@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -149,27 +150,41 @@ func TestARestoreCanBeUndone(t *testing.T) {
 	}
 }
 
-func TestARestoreThatCanNotSaveSaysSo(t *testing.T) {
+func TestRestoreNeverLosesThePresentStateUnasked(t *testing.T) {
 	onCluster(t, func(t *testing.T, c cluster) {
 		c.found()
 		file := filepath.Join(c.Dir, "saved")
 		c.run("joe", "status", 0, "newest backup: none; off the machines: none")
 		c.run("joe", "backup save "+file, 0)
-		out := c.run("joe", "backup restore --yes "+file, 0, "no backup of the present state is kept", "restored in")
+		canBeUndone := func(flags string, says ...string) {
+			t.Helper()
+			c.run("joe", "kv put k new", 0)
+			out := c.run("joe", "backup restore --yes "+flags+file, 0, says...)
+			undo := regexp.MustCompile(`backup restore \S+before-restore-\S+\.backup`).FindString(out)
+			c.run("joe", undo+" --yes --no-save", 0)
+			c.run("joe", "kv get --raw k", 0, "new")
+		}
+		canBeUndone("")
 
 		c.Term("joe")
 		c.Nodes["joe"].Args = append(c.Nodes["joe"].Args, "--backup-dir", c.backupDir("joe"))
 		c.Restart("joe")
 		c.awaitBackup("joe", "node joe")
 		c.Must(os.RemoveAll(c.backupDir("joe")))
-		out += c.run("joe", "backup restore --yes --hold "+file, 0, "no backup of the present state is kept", "no such file")
+		canBeUndone("--hold ", "can't save the present state on the node", "no such file")
 
-		out += c.run("joe", "backup restore --yes "+file, 0, "is kept: a node saves none while the bots are held")
+		if runtime.GOOS == "linux" { // not even root can write beside this name
+			f, err := os.Open(file)
+			c.Must(err)
+			defer f.Close()
+			c.run("joe", fmt.Sprint("backup restore --yes /proc/self/fd/", f.Fd()), 1, "nothing was restored", "--no-save")
+			c.run("joe", "kv get --raw k", 0, "new")
+		}
+		if out := c.run("joe", "backup restore --yes --hold --no-save "+file, 0); strings.Contains(out, "undo") {
+			t.Error(out)
+		}
 		if _, err := c.Client("joe").KeepBackup(t.Context(), api.OccasionManual); !errors.Is(err, errs.ErrRefused) {
 			t.Errorf("a backup while the bots are held: %v", err)
-		}
-		if strings.Contains(out, "undo") {
-			t.Error(out)
 		}
 	})
 }

@@ -129,6 +129,30 @@ func (j *journal) add(s *State, sh *Shard, e *Entry, retain int64, keep uint64) 
 	}
 }
 
+// hideFinished leaves of the retained entries only those that wait for a consumer, until putBack is called.
+func (b *Bot) hideFinished() (putBack func()) {
+	finished := b.LastPos
+	for _, c := range b.consumers.byName {
+		if c.Begun {
+			finished = min(finished, c.Watermark())
+		}
+	}
+	j := &b.journal
+	all := j.retained
+	allBytes := j.bytes
+	j.retained = newTree[uint64, *Entry]()
+	j.bytes = 0
+	all.Ascend(finished+1, func(pos uint64, e *Entry) bool {
+		j.retained.Load(pos, e)
+		j.bytes += e.Weight()
+		return true
+	})
+	return func() {
+		j.retained = all
+		j.bytes = allBytes
+	}
+}
+
 // addPending makes an entry pending.
 func (j *journal) addPending(sh *Shard, e *Entry) {
 	e.sum = e.digest(&j.scratch)

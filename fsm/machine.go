@@ -291,6 +291,21 @@ func (m *Machine) Capture() (*Capture, error) {
 	return m.state.capture(m.index), nil
 }
 
+// CaptureBackup is Capture without the events that are finished. A restore has no use for them, and in a backup they
+// would neither expire nor be erased.
+func (m *Machine) CaptureBackup() (*Capture, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.stopped != nil {
+		return nil, m.stopped
+	}
+	for _, b := range m.state.bots {
+		putBack := b.hideFinished()
+		defer putBack()
+	}
+	return m.state.capture(m.index), nil
+}
+
 // Restore replaces the state by a snapshot's. On an error the old one stays.
 func (m *Machine) Restore(from io.Reader) error {
 	next, index, err := readSnapshot(from, readOptions{had: m.pendingAt, decoded: m.offered.Swap(nil)})

@@ -324,3 +324,19 @@ func TestForgetWhileHeld(t *testing.T) {
 		})
 	})
 }
+
+func TestBackupHasNoFinishedEvent(t *testing.T) {
+	simtest.Run(t, func(t *testing.T) {
+		a := newArchive(t, 1)
+		said := a.say(sim.Say{Content: "finished-text"})
+		must(t, a.Discord().DeleteMessage(said.Channel, said.ID)) // so the cache doesn't have it
+		must(t, a.WaitSettled(a.ctx))
+		for range 2 { // the node itself keeps the event
+			served := a.served("node1")
+			text := []byte("finished-text")
+			if !bytes.Contains(served["events"], text) || bytes.Contains(served["backup"], text) {
+				t.Error("the event has to be in the journal, and not in a backup")
+			}
+		}
+	})
+}

@@ -23,7 +23,7 @@ func (a backupCommands) command() *cobra.Command {
 		Long: "Write a backup of the replicated state to a file. It contains the bot's data from Discord, " +
 			"its key-value store, sessions and configuration, but not its Discord token. " +
 			"The file is encrypted only if the cluster uses TLS. " +
-			"Otherwise, anyone who has the file can read the Discord messages in it.",
+			"Otherwise, anyone who has the file can read it.",
 	}
 	force := terminal.ForceFlag(save)
 	asJSON := save.Flags().Bool("json", false, "print JSON")

@@ -2,8 +2,9 @@ package backup
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"slices"
+	"path/filepath"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -27,8 +28,8 @@ func (a backupCommands) restore() *cobra.Command {
 		Args: terminal.Exactly("NAME|FILE"),
 		Long: "Replace the whole cluster's state with a backup of this or another cluster. " +
 			"The backup is verified before anything changes. All changes since the backup, and all work in flight, " +
-			"are lost. The present state is saved first, in the project's folder or else in the node's --backup-dir, " +
-			"so that another restore can undo this one.\n\n" +
+			"are lost. The present state is saved first, in the project's folder, or else in the node's " +
+			"--backup-dir, or else beside FILE, so that another restore can undo this one.\n\n" +
 			"All shards are reassigned to the nodes. They start new Discord sessions, unless --keep-sessions is set. " +
 			"The cluster keeps its ID and members. A restore requires quorum; if quorum is lost, " +
 			"see `botnode recover`.",
@@ -41,9 +42,10 @@ func (a backupCommands) restore() *cobra.Command {
 		"keep the bots stopped after the restore, until you run botnode unhold; --hold=false starts them (default: "+
 			"hold if the backup is for another bot or Discord API address)")
 	yes := c.Flags().Bool("yes", false, "skip the confirmation prompt")
+	noSave := c.Flags().Bool("no-save", false, "don't save the present state first; the restore can't be undone")
 	keyFile := c.Flags().String("key-file", "", KeyFileUsage)
 	return a.Remote(c, 0, func(ctx context.Context, client *api.Client, args []string) error {
-		r := restoration{Sources: NewSources(a.Caller, client, *keyFile), isConfirmed: *yes}
+		r := restoration{Sources: NewSources(a.Caller, client, *keyFile), isConfirmed: *yes, skipsSaving: *noSave}
 		r.options.KeepSessions = *keep
 		if c.Flags().Changed("hold") {
 			r.options.Hold = hold
@@ -63,6 +65,7 @@ type restoration struct {
 	from        *fetchedBackup
 	options     api.RestoreOptions
 	isConfirmed bool // by --yes
+	skipsSaving bool // by --no-save
 	status      api.Status
 }
 
@@ -143,34 +146,17 @@ func (r *restoration) ask(ctx context.Context) error {
 	backupCommands{r.Caller}.warnOfOrigin(r.from.Cluster, found.Addr,
 		"stop that cluster first, or restore with --hold to keep the bots stopped")
 	kept := "The present state is saved first."
-	if why := r.whyNoPlace(); why != "" {
-		kept = "The present state is NOT kept: " + why + "."
+	if r.skipsSaving {
+		kept = "The present state is NOT kept."
 	}
 	return r.Confirm(fmt.Sprintf("\nThis replaces the state of cluster %s (%s) with the backup above. %s",
 		r.status.ClusterID, plural.Of(len(r.status.Nodes), "node"), kept), r.status.ClusterID)
 }
 
-// whyNoPlace says why the present state can't be saved, or returns "" if there is a place for it.
-func (r *restoration) whyNoPlace() string {
-	cure := r.WithProgramName("; `botnode backup save FILE` saves a state anywhere")
-	hasDir := func(n api.Node) bool { return n.ID == r.status.ID && n.Backups != nil }
-	switch {
-	case r.isProjectsCluster(r.status.ClusterID):
-		return ""
-	case !slices.ContainsFunc(r.status.Nodes, hasDir):
-		return "the node has no --backup-dir" + cure
-	case r.status.BotsHeld != "":
-		return "a node saves none while the bots are held" + cure
-	}
-	return ""
-}
-
-// savePresent saves the state that the restore replaces, and returns the backup's name, or "" if none is kept. isHere
-// says that the backup is in the project's folder. With --yes a failure doesn't prevent the restore, which may be the
-// way out of an outage.
+// savePresent saves the state that the restore replaces, at the first place that takes it. It returns the backup's name
+// or path, or "" with --no-save. isHere says that the backup is in the project's folder.
 func (r *restoration) savePresent(ctx context.Context) (name string, isHere bool, err error) {
-	if why := r.whyNoPlace(); why != "" {
-		r.Warnf("no backup of the present state is kept: %s\n", why)
+	if r.skipsSaving {
 		return "", false, nil
 	}
 	if r.isProjectsCluster(r.status.ClusterID) {
@@ -180,7 +166,7 @@ func (r *restoration) savePresent(ctx context.Context) (name string, isHere bool
 			r.Printf("saved the present state as backup %s, on this computer\n", name)
 			return name, true, nil
 		}
-		r.Warnf("can't save the present state on this computer: %s\n", terminal.Visible(err.Error()))
+		r.Warnf("can't save the present state in the project's folder: %s\n", terminal.Visible(err.Error()))
 	}
 	kept, err := r.client.KeepBackup(ctx, api.OccasionBeforeRestore)
 	if err == nil {
@@ -188,9 +174,17 @@ func (r *restoration) savePresent(ctx context.Context) (name string, isHere bool
 		r.Printf("saved the present state as backup %s, on node %s\n", name, terminal.Visible(r.status.ID))
 		return name, false, nil
 	}
-	r.Warnf("no backup of the present state is kept: %s\n", terminal.Visible(err.Error()))
-	if r.isConfirmed {
-		return "", false, nil
+	if !errors.Is(err, errs.ErrRefused) { // a node refuses if it has no --backup-dir, or if the bots are held
+		r.Warnf("can't save the present state on the node: %s\n", terminal.Visible(err.Error()))
 	}
-	return "", false, r.Confirm("Restore all the same? It can't be undone.", r.status.ClusterID)
+	// A restore raises the index, so the file replaces none that an earlier restore needs.
+	name = fmt.Sprintf("before-restore-%s-%d.backup", time.Now().UTC().Format("20060102-150405"), r.status.AppliedIndex)
+	name = filepath.Join(filepath.Dir(r.from.name), name)
+	if _, _, err := saveBackup(ctx, r.client, name, true); err != nil {
+		err = fmt.Errorf("nothing was restored, since the present state can't be saved: %w", err)
+		return "", false, errs.WithHint(err,
+			"save it elsewhere with `botnode backup save FILE` if you need it, and then restore with --no-save")
+	}
+	r.Printf("saved the present state as %s\n", terminal.Visible(name))
+	return name, false, nil
 }

@@ -15,7 +15,7 @@ import (
 
 // write writes the applied state as a backup.
 func (k *Keeper) write(to io.Writer, occasion string) (h backupfile.Header, err error) {
-	c, err := k.o.Machine.Capture()
+	c, err := k.o.Machine.CaptureBackup()
 	if err != nil {
 		return h, err
 	}

@@ -22,7 +22,7 @@ func (g *goals) restore(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("the last release: %w", err)
 	}
-	now, err := timeRestore(ctx, stockBinary)
+	now, err := timeRestore(ctx, stockBinary, "--no-save") // nor does the last release, without --backup-dir
 	if err != nil {
 		return err
 	}
@@ -40,7 +40,7 @@ func (g *goals) restore(ctx context.Context) error {
 }
 
 // timeRestore saves a backup with a stock binary, and returns what its restore takes.
-func timeRestore(ctx context.Context, bin string) (spent, error) {
+func timeRestore(ctx context.Context, bin string, flags ...string) (spent, error) {
 	p := stock(bin, "ping")
 	p.nodes = 1
 	c, err := newCluster(ctx, p, tenfoldWorld())
@@ -59,7 +59,7 @@ func timeRestore(ctx context.Context, bin string) (spent, error) {
 	cpuBefore := c.cpu() + cpuOfEndedChildren()
 	begun := time.Now()
 	// With --hold no new session sends the guilds again meanwhile.
-	if _, err := c.command(ctx, "backup", "restore", "--yes", "--hold", file); err != nil {
+	if _, err := c.command(ctx, append([]string{"backup", "restore", "--yes", "--hold", file}, flags...)...); err != nil {
 		return spent{}, err
 	}
 	used := spent{took: time.Since(begun), cpu: c.cpu() + cpuOfEndedChildren() - cpuBefore}

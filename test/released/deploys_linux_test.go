@@ -74,7 +74,7 @@ func (c machine) startFromBackup(folder string) (deployToken string) {
 	c.OK("joe", "wait", "--for", "nodes=1")
 	c.Admin = strings.TrimSpace(c.OK("joe", "admin-token", "create", "ops", "--right", "admin"))
 	deployer := strings.TrimSpace(c.OK("joe", "admin-token", "create", "deployer", "--right", "deploy"))
-	c.OK("joe", "backup", "restore", "--yes", filepath.Join(folder, "released.backup"))
+	c.OK("joe", "backup", "restore", "--yes", "--no-save", filepath.Join(folder, "released.backup"))
 	c.OK("joe", "config", "set", "discord_api="+c.Sim.APIURL())
 	c.OK("joe", "unhold")
 	return deployer
