@@ -62,7 +62,7 @@ func (r *logsRun) readJournals(ctx context.Context, client *api.Client) (err err
 	for _, id := range slices.Sorted(maps.Keys(nodes)) {
 		query := journalQuery(&r.query, begun)
 		query.Host = nodes[id].Host
-		query.Service = nodes[id].Instance.Name()
+		query.Instance = nodes[id].Instance
 		query.Node = id
 		j.hosts = append(j.hosts, &hostJournal{node: id, query: query})
 	}
@@ -77,7 +77,7 @@ func (r *logsRun) readJournals(ctx context.Context, client *api.Client) (err err
 	defer fail(nil)
 	var all sync.WaitGroup
 	for _, h := range j.hosts {
-		h.query = journald.Query{Host: h.query.Host, Service: h.query.Service, Node: h.node, Since: begun, Follow: true}
+		h.query = journald.Query{Host: h.query.Host, Instance: h.query.Instance, Node: h.node, Since: begun, Follow: true}
 		all.Go(func() { fail(j.followHost(ctx, h)) })
 	}
 	all.Wait()

@@ -91,7 +91,7 @@ func (r *run) showLastOutput(ctx context.Context, n *goNode, settings map[string
 	hide := redact.New(append(redact.ValuesOf(pairsOf(settings), nil), r.token))
 	var lines []string
 	searched := 0
-	query := journald.Query{Host: n.host, Service: n.instance.Name(), Node: n.id, NewestFirst: true}
+	query := journald.Query{Host: n.host, Instance: n.instance, Node: n.id, NewestFirst: true}
 	for e, err := range journald.Read(ctx, query) {
 		if searched++; err != nil || searched > searchedEntries || len(lines) == lastLines {
 			break

@@ -52,9 +52,22 @@ func (p *planner) planUninstall() {
 			p.note("the other bots on %s stay as they are", m.host)
 		}
 	}
+	if len(hosts) > 0 {
+		p.note("%s", p.journalNote())
+	}
 	if url := p.settings()[s3Variable]; url != "" {
 		p.note("the backups in %s stay", url)
 	}
+}
+
+// journalNote says what an uninstall can't remove: systemd deletes no lines of a single service.
+func (f *facts) journalNote() string {
+	secrets := "as `botnode logs` has shown it"
+	if f.request.inGo {
+		secrets = "with any secret that it has printed"
+	}
+	return "the bot's output stays in systemd's journal on its hosts, " + secrets + ", until that drops old lines. " +
+		"`journalctl --rotate --vacuum-time=1s` there deletes the journal of all services"
 }
 
 // checkUninstallHosts refuses unless each host that has the bot is named, and has answered or is given up.
@@ -117,7 +130,7 @@ func (p *planner) planExport(hosts []*machine) {
 		p.add(step{action: export}, "save a backup in %s, and the bot's code, files and variables in %s",
 			p.known.BackupDir(), p.request.ExportDir)
 		p.note("the bot is offline from the first step on")
-		p.note("its logs aren't saved; to keep them, first run `botnode logs --since 30d > FILE`")
+		p.note("its logs aren't saved here; to keep them, first run `botnode logs --since 30d > FILE`")
 	case p.hadCluster():
 		p.refuse(cureRepairFirst, "the bot's data can't be saved, since its cluster doesn't work")
 	case len(p.members()) > 0:

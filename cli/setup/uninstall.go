@@ -94,6 +94,7 @@ func (r *run) printUninstalled() {
 	if guide, err := os.ReadFile(guidePath(r.secrets.Export)); err == nil {
 		_, _ = fmt.Fprintf(r.Out, "\n%s\n", guide)
 	}
+	r.printf("note: %s\n", r.found.journalNote())
 	if isFile(r.secrets.BackupKeyFile()) {
 		r.printf("The backups and their key stay in %s.\n", r.secrets.Dir)
 	}

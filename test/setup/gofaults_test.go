@@ -94,6 +94,26 @@ func TestRestoreOfAGoBotWarnsAsADeployDoes(t *testing.T) {
 	s.runs("first", greeting)
 }
 
+func TestLogsHaveNothingOfAnUninstalledBot(t *testing.T) {
+	s := newGoSite(t, 1)
+	s.run(0, s.firstSetup("root@a"))
+	first := s.run(0, "botnode logs", "a line of zap")
+	s.run(0, "botnode setup --uninstall --yes", "stays in systemd's journal", "with any secret that it has printed")
+	s.run(0, s.firstSetup("root@a"))
+	check := func() {
+		t.Helper()
+		second := s.run(0, "botnode logs", "a line of zap")
+		for line := range strings.Lines(first) {
+			if strings.Contains(line, "a line of") && strings.Contains(second, line) {
+				t.Errorf("a line of the first bot is shown: %s", line)
+			}
+		}
+	}
+	check()
+	s.run(0, "ssh root@a rm /etc/botnode/since") // as after a setup by version 0.5
+	check()
+}
+
 func TestUninstalledGoBotLeavesItsStoreAndTimersForAnImport(t *testing.T) {
 	s := newGoSite(t, 1)
 	s.run(0, s.firstSetup("root@a"))

@@ -14,6 +14,8 @@ claim() {
 		echo "another bot has taken $service meanwhile" >&2
 		exit 1
 	fi
+	# `botnode logs` prints nothing older, which would be the output of a bot that had the instance before.
+	[ -n "$owner" ] || date +%s.%6N >"$settings_dir/since"
 	printf '%s\n' "$1" >"$settings_dir/.bot"
 	sync "$settings_dir/.bot"
 	mv -f "$settings_dir/.bot" "$settings_dir/bot"

@@ -4,22 +4,25 @@ package journald
 
 import (
 	"bufio"
+	"bytes"
 	"context"
 	"fmt"
 	"io"
 	"iter"
+	"strings"
 	"time"
 
+	"github.com/botnode/botnode/internal/hosts/instance"
 	"github.com/botnode/botnode/internal/hosts/ssh"
 )
 
 // maxRecord bounds the JSON of one entry. journald splits lines at 48 KiB.
 const maxRecord = 4 << 20
 
-// Query selects entries of one service.
+// Query selects entries of the bot that has an instance now.
 type Query struct {
-	Host    ssh.Host
-	Service string
+	Host     ssh.Host
+	Instance instance.Instance
 	// Node is the id of the service's node, by which its own lines are recognized.
 	Node string
 	// Since and Until may be zero.
@@ -31,7 +34,7 @@ type Query struct {
 }
 
 func (q *Query) args() []string {
-	args := []string{"--unit", q.Service}
+	args := []string{q.Instance.SettingsDir(), "--unit", q.Instance.Name()}
 	if q.After != "" {
 		args = append(args, "--after-cursor", q.After)
 	} else if !q.Since.IsZero() {
@@ -53,7 +56,11 @@ func timeArg(t time.Time) string {
 	return fmt.Sprintf("@%d.%06d", max(t.Unix(), 1), t.Nanosecond()/1000)
 }
 
-const script = `exec journalctl --quiet --no-pager --all --output json --output-fields MESSAGE,MESSAGE_ID,_PID "$@"`
+// script first prints when the bot has got the instance, since the journal keeps the lines of the bots that had it
+// before. Versions before 0.6 write no file "since", but they too make the folder anew for each bot.
+const script = `printf '\nsince %s\n' "$(cat "$1/since" 2>/dev/null || stat -c %.6W "$1")"
+shift
+exec journalctl --quiet --no-pager --all --output json --output-fields MESSAGE,MESSAGE_ID,_PID "$@"`
 
 // Read yields the entries that a bot's author cares about: see parse. An error ends the sequence.
 func Read(ctx context.Context, q Query) iter.Seq2[Entry, error] {
@@ -73,8 +80,13 @@ func Read(ctx context.Context, q Query) iter.Seq2[Entry, error] {
 		}()
 		records := bufio.NewScanner(output)
 		records.Buffer(nil, maxRecord)
+		var since time.Time
 		for records.Scan() {
-			if entry, ok := parse(records.Bytes(), q.Node); ok && !yield(entry, nil) {
+			if seconds, ok := bytes.CutPrefix(records.Bytes(), []byte("since ")); ok {
+				sinceEpoch, _ := time.ParseDuration(strings.Replace(string(seconds), ",", ".", 1) + "s") // 0 if unknown
+				since = time.Unix(0, 0).Add(sinceEpoch)
+			}
+			if entry, ok := parse(records.Bytes(), q.Node); ok && !entry.At.Before(since) && !yield(entry, nil) {
 				return
 			}
 		}
