@@ -73,6 +73,8 @@ func TestEnvImport(t *testing.T) {
 		b.run("env import "+file, 0, "set: A, B", "at its next start", "DISCORD_TOKEN is left out")
 		b.runWithInput("B=3", "env import --no-restart", 0, "set: B")
 		b.wantEnv("A=one\ntwo", "B=3")
+		b.runWithInput("B=a$$b", "env import --no-restart", 0, "B keeps its $$")
+		b.wantEnv("A=one\ntwo", "B=a$$b")
 	})
 }
 

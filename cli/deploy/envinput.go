@@ -83,6 +83,10 @@ func (a envCommands) readImport(_ context.Context, args []string) (change api.En
 				terminal.Visible(name))
 			delete(change.Set, name)
 		}
+		if strings.Contains(change.Set[name], "$$") {
+			a.Warnf("%s keeps its $$, as with dotenv. Docker Compose reads that as one $; if the file is Compose's, "+
+				"correct the value with `botnode env set %[1]s`\n", terminal.Visible(name))
+		}
 	}
 	if len(change.Set) == 0 {
 		return change, terminal.Usagef("%s has no variables for the bot; expected lines of the form NAME=value", source)

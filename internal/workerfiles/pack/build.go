@@ -80,10 +80,19 @@ func (b *builder) addMembers(w workspace) {
 
 func (b *builder) addStep(p nodePackage, step, reason string) {
 	if p.dir != "." {
-		step = `(cd "` + p.dir + `" && ` + step + ")"
+		step = "(" + enter(p.dir) + " && " + step + ")"
 	}
 	b.result.Steps = append(b.result.Steps, step)
 	b.result.Reasons = append(b.result.Reasons, reason)
+}
+
+// enter returns the shell command that changes to a folder. It has double quotes, which stay readable inside the single
+// ones of a suggested flag.
+func enter(dir string) string {
+	if strings.HasPrefix(dir, "-") {
+		dir = "./" + dir
+	}
+	return `cd "` + strings.NewReplacer(`\`, `\\`, `"`, `\"`, "$", `\$`, "`", "\\`").Replace(dir) + `"`
 }
 
 // addScript adds the build script of a package, if it has one that the install doesn't run.

@@ -3,6 +3,7 @@
 package pack
 
 import (
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -66,6 +67,18 @@ func TestABuildHasAllStepsAtOnce(t *testing.T) {
 			wantText(t, b.Command(), tt.build)
 			wantText(t, strings.Join(b.Lacks, " "), tt.lacks)
 		})
+	}
+}
+
+func TestAShellExpandsNothingInAMembersName(t *testing.T) {
+	const member = "apps/$bot`echo x`\"'"
+	dir := folder(t, "pnpm-workspace.yaml=packages: [apps/*]", "pnpm-lock.yaml", "package.json={}",
+		member+`/package.json={"name": "odd", "scripts": {"build": "tsc"}}`)
+	build := packed(t, Options{Dir: dir}).Build(strings.Fields("pnpm --filter odd start"), "pnpm")
+	shell := exec.CommandContext(t.Context(), "sh", "-c", "pnpm() { pwd; }; "+build.Command())
+	shell.Dir = dir
+	if out, err := shell.CombinedOutput(); err != nil || !strings.HasSuffix(string(out), member+"\n") {
+		t.Errorf("`%s` prints %s: %v", build.Command(), out, err)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/tidwall/gjson"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/botnode/botnode/internal/base/shellword"
 	"github.com/botnode/botnode/internal/input/configfile"
 	"github.com/botnode/botnode/internal/operator/errs"
 )
@@ -39,7 +40,7 @@ func (r *Packed) CheckWorkspace() error {
 		}
 		if r.needsUVWorkspace(w) {
 			const installAll = " --install 'uv sync --frozen --all-packages'"
-			return w.refusal("its uv.lock", installAll, "python "+w.member+"/bot.py")
+			return w.refusal("its uv.lock", installAll, "python "+shellword.Quote(w.member+"/bot.py"))
 		}
 	}
 	for name, version := range manifest.Get("dependencies").ForEach {
@@ -200,7 +201,7 @@ func (w workspace) buildFlag() string {
 	if len(b.result.Steps) == 0 {
 		return ""
 	}
-	return " --build '" + b.result.Command() + "'"
+	return " --build " + shellword.Quote(b.result.Command())
 }
 
 // startCommand returns a command that starts the member from the workspace's root. Frameworks find a bot's commands
@@ -208,9 +209,9 @@ func (w workspace) buildFlag() string {
 func (w workspace) startCommand() string {
 	p := w.nodePackage(w.member)
 	main := p.manifest.Get("main").Str
-	start := "node " + cmp.Or(main, "index.js")
+	start := "node " + shellword.Quote(cmp.Or(main, "index.js"))
 	if main == "" && p.script("start") != "" {
 		start = w.manager() + " run start"
 	}
-	return fmt.Sprintf(`sh -c 'cd "%s" && %s'`, w.member, start)
+	return "sh -c " + shellword.Quote(enter(w.member)+" && "+start)
 }
