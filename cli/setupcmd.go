@@ -60,7 +60,10 @@ func (a *app) setupCommand() *cobra.Command {
 	fs.StringArray("files", nil,
 		"`PATH` of the bot's data, to replicate; may be repeated; '' for none; later it fetches what was left behind "+
 			"(default: all that differs from the release, but code, logs and caches)")
-	fs.StringArrayVar(&o.Leave, "leave", nil, "`PATH` in the old folder that isn't to be taken along; may be repeated")
+	fs.StringArrayVar(&o.Leave, "leave", nil,
+		"`PATH` in the old folder, or variable of its container, that isn't to be taken along; may be repeated")
+	fs.StringArrayVar(&o.Accept, "accept", nil,
+		"go on although a container's `ITEM`, which a refusal names, can't be carried over; may be repeated")
 	fs.StringArrayVar(&o.NotBots, "not-bot", nil,
 		"`ENTRY` that a refusal names, and that isn't the bot; later runs remember it; may be repeated; '' forgets all")
 	fs.StringVar(&o.PM2App, "pm2-app", "", "the bot's `NAME` among several apps of pm2; none takes nothing from pm2")

@@ -77,7 +77,9 @@ func (r *logsRun) readJournals(ctx context.Context, client *api.Client) (err err
 	defer fail(nil)
 	var all sync.WaitGroup
 	for _, h := range j.hosts {
-		h.query = journald.Query{Host: h.query.Host, Instance: h.query.Instance, Node: h.node, Since: begun, Follow: true}
+		h.query = journald.Query{
+			Host: h.query.Host, Instance: h.query.Instance, Node: h.node, Since: begun, Follow: true,
+		}
 		all.Go(func() { fail(j.followHost(ctx, h)) })
 	}
 	all.Wait()

@@ -163,6 +163,9 @@ func (r *run) finishMove(ctx context.Context, done *plan) (*plan, error) {
 	for _, each := range done.problems {
 		r.printf("  %s\n", each.cure)
 	}
+	for _, step := range r.bot.docker.afterStop {
+		r.printf("  then %s\n", step)
+	}
 	if r.Confirm == nil || r.Confirm(ctx) != nil {
 		return done, errs.WithHint(cmp.Or(ctx.Err(), errOldBotRuns), "stop it, and run the same command again")
 	}

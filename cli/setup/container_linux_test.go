@@ -13,6 +13,7 @@ import (
 	"text/template"
 
 	"github.com/botnode/botnode/internal/hosts/project"
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // Under the name docker, this program answers from the containers in $CONTAINERS. test/live asks a real engine.
@@ -26,6 +27,11 @@ func TestMain(m *testing.M) {
 	case "ps":
 		for i := range all {
 			fmt.Println(i)
+		}
+	case "diff":
+		i, _ := strconv.Atoi(os.Args[2]) // ps has printed it
+		if described, _ := all[i].(map[string]any); described["Diff"] != nil {
+			fmt.Println(described["Diff"])
 		}
 	case "inspect":
 		asJSON := func(v any) (string, error) {
@@ -114,7 +120,7 @@ func TestVolumesAndVariablesComeAlong(t *testing.T) {
 	if !slices.Equal(got, want) {
 		t.Errorf("of %v, it takes %v, want %v", b.data, got, want)
 	}
-	wantEnv := "map[COUNT:./volumes/state/count.json GREETING:hello TOKEN:" + containerToken + "]"
+	wantEnv := "map[COUNT:./volumes/state/count.json GREETING:hello TOKEN:" + containerToken + " TZ:UTC]"
 	if got := fmt.Sprint(b.former.app.Env); got != wantEnv || b.former.token != containerToken {
 		t.Errorf("the variables are %s, and the token is %q", got, b.former.token)
 	}
@@ -123,19 +129,23 @@ func TestVolumesAndVariablesComeAlong(t *testing.T) {
 func TestTheScriptFindsTheBotsContainers(t *testing.T) {
 	old := serverWith(t, map[string]string{})
 	env := []string{"TOKEN=" + containerToken}
+	settings := folderWith(t, map[string]string{"bot.toml": "token = '" + containerToken + "'"})
 	withDocker(t,
 		inspected("crashing", old.Dir, "restarting unless-stopped", "npm start", nil),
 		inspected("at-boot", old.Dir, "exited always", "./start", []string{"PYTHON_VERSION=3"}),
 		inspected("stopped", "/elsewhere", "exited unless-stopped", "node bot.js", env),
-		inspected("database", old.Dir, "running always", "postgres", env),
+		inspected("database", old.Dir, "running always", "postgres", nil),
+		inspected("compiled", "/elsewhere", "running no", "/bot", env),
+		inspected("with-a-file", "/elsewhere", "exited no", "/bot", nil, bind(settings+"/bot.toml", "/bot.toml")),
 		inspected("another-bot", "/elsewhere", "running always", "node bot.js", nil))
 	out, err := old.look(t.Context(), script("rivals", "starters")+`old_folder=$1; containers`, botOf(containerToken)+".\n")
 	if err != nil {
 		t.Fatal(err)
 	}
 	found := readOldBot(strings.ReplaceAll(out, old.Dir, "@"))
-	want := "[{7 crashing @ false true}] [{docker root  starts crashing @} {docker root  starts at-boot @} " +
-		"{docker root  stopped stopped /elsewhere}]"
+	want := "[{7 crashing @ false true} {7 compiled /elsewhere false true}] " +
+		"[{docker root  starts crashing @} {docker root  starts at-boot @} {docker root  stopped stopped /elsewhere} " +
+		"{docker root  starts compiled /elsewhere} {docker root  stopped with-a-file /elsewhere}]"
 	if got := fmt.Sprint(found.rivals, found.starters); got != want || strings.Contains(out, "Secret") {
 		t.Errorf("got %s, want %s, from:\n%s", got, want, out)
 	}
@@ -155,32 +165,35 @@ func TestWhatAProjectOfDockerHas(t *testing.T) {
 		"a folder of the project elsewhere": {
 			output: bot("b", []string{"DB=/data/a.db"}, bind("/srv/bot/db", "/data")), has: "DB:./db/a.db",
 		},
-		"a path that no variable has": {
-			output: bot("b", nil, volume("x", "/v", "/data")), mounts: "{volumes/data /v}", has: "have no /data",
+		"a socket": {
+			output: bot("b", nil, bind("/run/d.sock", "/d.sock")) + "special /run/d.sock\n", has: "--leave volumes/d.sock",
 		},
-		"a path in a URL": {
-			output: bot("b", []string{"DB=file:/app/a.db"}), has: "correct it with `botnode env set DB`",
+		"a port that nothing declares": {output: bot("b", nil) + "listens /b 00000000:0BB8\n", has: "--accept 3000"},
+		"ports on loopback": {output: bot("b", nil) + "listens /b 0B00007F:A001\n" +
+			"listens /b 00000000000000000000000001000000:0BB8\n", has: "problems []"},
+		"the image's zone": {output: bot("b", nil) + "localtime /b /usr/share/zoneinfo/Asia/Tokyo\n", has: "TZ:Asia/Tokyo"},
+		"the host's zone": {
+			output: bot("b", nil, bind("/etc/localtime", "/etc/localtime")) + "zone Europe/Oslo\n", has: "TZ:Europe/Oslo",
 		},
-		"the host's own": {output: bot("b", nil, bind("/var/log", "/log")), has: "/var/log at /log stays behind"},
-		"a file": {
-			output: bot("b", nil, bind("/etc/c.json", "/app/c.json")) + "file /etc/c.json\n", has: "stays behind",
-		},
-		"a volume of a driver": {output: bot("b", nil, volume("x", "/v", "/app/d")) + "detached x\n", mounts: "{d }"},
+		"a zone of its own":     {output: bot("b", []string{"TZ=Asia/Seoul"}), has: "TZ:Asia/Seoul"},
+		"a zone without a name": {output: bot("b", nil) + "localtime /b JST-9\n", has: "--accept TZ"},
+		"a diff that fails":     {output: bot("b", nil) + "written /b /\n", has: "--accept b"},
+		"a volume of a driver":  {output: bot("b", nil, volume("x", "/v", "/app/d")) + "detached x\n", mounts: "{d }"},
 		"a database beside it": {
 			output: bot("b", nil) + "container " + inspected("db", "", "", "", nil, volume("pg", "/v", "/pg")),
 			has:    "db stays behind, with pg at /pg",
 		},
-		"a web site beside it": {
-			output: bot("web", nil) + bot("b", []string{"T=" + containerToken}), has: "web stays behind",
-		},
 		"two that may be the bot": {output: bot("a", nil) + bot("b", nil), has: "--not-bot old:/srv/bot:a"},
 		"after compose down":      {output: "compose bot\nvolume bot_data\n", has: "has the volumes bot_data"},
-		"an engine that is off":   {output: "compose bot\n", has: "no volume or variable comes from there"},
+		"an engine that is off":   {output: "compose bot\ninstalled docker\n", has: "--accept compose"},
+		"a host without Docker":   {output: "compose bot\n", has: "problems []"},
 	} {
 		folder, _ := ParseFolder("old:/srv/bot") // it is well-formed
-		d, err := projectOf("folder /srv/bot\n"+tt.output, folder, nil)
-		said := fmt.Sprint(d.app, d.notes, d.warnings, d.problems)
-		if mounts := fmt.Sprint(d.mounts); err != nil || mounts != "["+tt.mounts+"]" || !strings.Contains(said, tt.has) {
+		d, err := projectOf("folder /srv/bot\n"+tt.output, folder, choices{})
+		d.checkSettings(dotEnv, fileset.Set{})
+		said := fmt.Sprint(d.app, d.notes, "problems ", d.problems)
+		mounts := strings.ReplaceAll(fmt.Sprint(d.mounts), " <nil>", "")
+		if err != nil || mounts != "["+tt.mounts+"]" || !strings.Contains(said, tt.has) {
 			t.Errorf("%s: %v, the mounts %s, and %s", name, err, mounts, said)
 		}
 	}

@@ -103,7 +103,7 @@ func (r *run) findCopies(ctx context.Context, f *facts) []*dataCopy {
 
 // readHostsCopy reads a folder that a look has found, with the volumes of its container.
 func (r *run) readHostsCopy(ctx context.Context, f *facts, m *machine, folder *Folder) *dataCopy {
-	docker, err := folder.readProject(ctx, f.notBots())
+	docker, err := folder.readProject(ctx, r.choices())
 	if err != nil {
 		return &dataCopy{source: folder, unreadable: err}
 	}

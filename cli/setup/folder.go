@@ -44,8 +44,10 @@ type botFolder struct {
 	member      string       // the folder of the workspace's member that the command starts, or ""
 	memberToken string       // the bot's token in that member, on this computer
 	envFile     envfile.File // the .env that goes live
-	former      former
-	docker      dockerProject // of the folder of --from
+	// serverSettings has the secretFiles of the old server.
+	serverSettings fileset.Set
+	former         former
+	docker         dockerProject // of the folder of --from
 }
 
 // readBotFolder returns an error only if it can't read the old server, or if --files or --leave is wrong.
@@ -123,7 +125,11 @@ func cleanPaths(flag string, given []string) (paths []string, err error) {
 // readCopy finds the bot's data and secrets in a folder, and what is left behind there.
 func (b *botFolder) readCopy(ctx context.Context, from source) *dataCopy {
 	release := b.packed.Set
-	found, err := compare(ctx, from, release, b.leave)
+	leave := b.leave
+	if folder, ok := from.(*Folder); ok {
+		leave = slices.Concat(leave, folder.ofOthers)
+	}
+	found, err := compare(ctx, from, release, leave)
 	c := &dataCopy{source: from, data: fileset.Roots(b.named), unreadable: err}
 	if err != nil {
 		return c
@@ -132,7 +138,7 @@ func (b *botFolder) readCopy(ctx context.Context, from source) *dataCopy {
 	for _, f := range found.differing() {
 		differing = append(differing, f.name)
 	}
-	c.secretFiles = secretsAmong(fileset.Uncovered(b.leave, differing), b.packed)
+	c.secretFiles = secretsAmong(fileset.Uncovered(leave, differing), b.packed)
 	if b.named == nil {
 		var unseen []string
 		if !found.isOfServer {
@@ -234,6 +240,7 @@ func (b *botFolder) findServerToken(ctx context.Context) error {
 	}
 	b.envFile = envfile.Parse(textOf(set, b.envPath()))
 	b.serverToken = onlyTokenAmong(set)
+	b.serverSettings = set
 	return nil
 }
 

@@ -12,12 +12,33 @@ import (
 
 // This file reads a server's folder together with the volumes of its container, as the bot has seen them.
 
-// mount is a folder of the host that takes the place of a path in the bot's folder.
+// layout says how Docker's view of a folder differs from the host's.
+type layout struct {
+	// mounts are the volumes of the bot's container. They count as parts of the folder.
+	mounts []mount
+	// isOnlyMount says that the folder's own files count only as one of the mounts.
+	isOnlyMount bool
+	// ofOthers are the paths that belong to other containers.
+	ofOthers []string
+}
+
+// mount is a folder or a file of the host that takes the place of a path in the bot's folder.
 type mount struct {
 	// path is "" if it takes the place of the whole folder.
 	path string
 	// dir is "" if the files can't be had.
 	dir string
+	// file is the only file of dir that is mounted, or nil for all of dir.
+	file *fileInfo
+}
+
+// outer returns the path in the bot's folder of one of the mount's names. A container that mounts only a database
+// hasn't seen the journals beside it.
+func (m mount) outer(name string) (string, bool) {
+	if m.file != nil {
+		return m.path, name == m.file.name
+	}
+	return path.Join(m.path, name), true
 }
 
 // inner returns the name that a path of the bot's folder has in the mount, if it is in there.
@@ -40,12 +61,18 @@ func (m mount) innerPaths(paths []string) (inner []string) {
 			inner = append(inner, ".")
 		}
 	}
+	if m.file != nil && len(inner) > 0 {
+		return []string{m.file.name}
+	}
 	return inner
 }
 
 // parts returns the folder's own files as a mount, and the others. A mount comes after those that it is in.
 func (f *Folder) parts() []mount {
-	parts := append([]mount{{dir: f.Dir}}, f.mounts...)
+	parts := slices.Clone(f.mounts)
+	if !f.isOnlyMount {
+		parts = slices.Insert(parts, 0, mount{dir: f.Dir})
+	}
 	slices.SortStableFunc(parts, func(a, b mount) int { return strings.Compare(a.path, b.path) })
 	return parts
 }
@@ -65,7 +92,9 @@ func (f *Folder) list(ctx context.Context) (files []fileInfo, err error) {
 	for i, m := range parts {
 		var own []fileInfo
 		folder := f.folderOf(m)
-		if m.dir != "" {
+		if m.file != nil {
+			own = []fileInfo{*m.file}
+		} else if m.dir != "" {
 			own, err = folder.listOwn(ctx)
 		}
 		switch {
@@ -78,7 +107,7 @@ func (f *Folder) list(ctx context.Context) (files []fileInfo, err error) {
 		}
 		f.usesSudo = f.usesSudo || folder.usesSudo
 		for _, file := range own {
-			if file.name = path.Join(m.path, file.name); !isHidden(file.name, parts[i+1:]) {
+			if file.name, _ = m.outer(file.name); !isHidden(file.name, parts[i+1:]) {
 				files = append(files, file)
 			}
 		}
@@ -93,7 +122,9 @@ func (f *Folder) sums(ctx context.Context, names []string) (map[string]string, e
 	err := f.eachPart(names, func(m mount, inner []string, _ []mount) error {
 		sums, err := f.folderOf(m).sumsOfOwn(ctx, inner)
 		for name, sum := range sums {
-			all[path.Join(m.path, name)] = sum
+			if outer, ok := m.outer(name); ok {
+				all[outer] = sum
+			}
 		}
 		return err
 	})
@@ -116,9 +147,10 @@ func (f *Folder) load(ctx context.Context, paths []string) (fileset.Set, error) 
 			all[m.path] = &fileset.File{Path: m.path, Kind: fileset.Folder}
 		}
 		for file := range set.All() {
-			moved := *file
-			if moved.Path = path.Join(m.path, file.Path); !isHidden(moved.Path, later) {
-				all[moved.Path] = &moved
+			if outer, ok := m.outer(file.Path); ok && !isHidden(outer, later) {
+				moved := *file
+				moved.Path = outer
+				all[outer] = &moved
 			}
 		}
 		return err
@@ -129,6 +161,11 @@ func (f *Folder) load(ctx context.Context, paths []string) (fileset.Set, error) 
 // eachPart calls visit for the parts that have something of the paths. later are the mounts that may hide some of it.
 func (f *Folder) eachPart(paths []string, visit func(m mount, inner []string, later []mount) error) error {
 	parts := f.parts()
+	for _, m := range parts {
+		if m.file != nil && slices.Contains(paths, m.path) { // its journals are in the part that it hides
+			paths = slices.Concat(paths, fileset.Journals(m.path))
+		}
+	}
 	for i, m := range parts {
 		later := parts[i+1:]
 		shown := slices.DeleteFunc(slices.Clone(paths), func(name string) bool { return isHidden(name, later) })

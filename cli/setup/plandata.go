@@ -35,7 +35,8 @@ func (p *planner) accountForFiles() {
 	for _, each := range b.left {
 		p.left = append(p.left, p.describeFiles(each.name, each.files))
 		mayBeData := func(f fileInfo) bool {
-			return f.isUnfit && !filekind.Is(f.name, filekind.NotState) && !fileset.Covers(p.request.Leave, f.name)
+			isLeft := fileset.Covers(p.request.Leave, f.name) || fileset.Covers(b.docker.ofOthers, f.name)
+			return f.isUnfit && !filekind.Is(f.name, filekind.NotState) && !isLeft
 		}
 		if i := slices.IndexFunc(each.files, mayBeData); i >= 0 && p.request.From != nil && b.named == nil {
 			p.refuse("name a login that may read it, or add --leave "+pathWord(each.files[i].name),

@@ -108,7 +108,7 @@ func (p *planner) planApp(f *former) {
 	}
 	if maxMemory != 0 {
 		p.note("pm2 counted the memory of the first process alone, which may have been npm's; " +
-			link.KeyMaxMemory + " is for all of the bot's processes")
+			link.KeyMaxMemory + " is for those that connect to Discord and their parents, but not for helpers")
 	}
 	isNoVariable := func(name string) bool {
 		_, isSet := app.Env[name]

@@ -16,27 +16,34 @@ import (
 
 // checkOldBots refuses while the bot runs elsewhere, or would be started there again. It adds the last problems.
 func (p *planner) checkOldBots() {
+	p.eachOldBot(p.checkContainers)
 	before := len(p.problems)
-	seen := map[string]bool{} // the old server may be one of the hosts
-	if from := p.request.From; from != nil {
-		p.checkOldBot(from.Host.String(), nodeName(from.Host), &p.oldAtFrom, seen)
-	}
-	for _, m := range p.machines {
-		p.checkOldBot(m.host.String(), nodeName(m.host), &m.oldBot, seen)
-	}
-	p.checkOldBot("this computer", here, &p.oldHere, seen)
+	p.eachOldBot(p.checkOldBot)
 	if p.worksInAdvance() {
 		p.afterwards = len(p.problems) - before
 	}
 }
 
-func (p *planner) checkOldBot(where, id string, old *oldBot, seen map[string]bool) {
-	const both = "%s, and both would answer each command; %s"
+// eachOldBot calls check for each machine. The old server may be one of the hosts, so isNew reports whether check
+// names a key for the first time.
+func (p *planner) eachOldBot(check func(where, id string, old *oldBot, isNew func(key string) bool)) {
+	seen := map[string]bool{}
 	isNew := func(key string) bool {
 		was := seen[key]
 		seen[key] = true
 		return !was
 	}
+	if from := p.request.From; from != nil {
+		check(from.Host.String(), nodeName(from.Host), &p.oldAtFrom, isNew)
+	}
+	for _, m := range p.machines {
+		check(m.host.String(), nodeName(m.host), &m.oldBot, isNew)
+	}
+	check("this computer", here, &p.oldHere, isNew)
+}
+
+func (p *planner) checkOldBot(where, id string, old *oldBot, isNew func(key string) bool) {
+	const both = "%s, and both would answer each command; %s"
 	old, others := old.without(id, p.notBots())
 	for _, entry := range others {
 		if isNew(entry) {
@@ -69,7 +76,6 @@ func (p *planner) checkOldBot(where, id string, old *oldBot, seen map[string]boo
 			p.note("%s; %s; %s", what, r.cure(), notBotHint(id, r.folder, r.name))
 		}
 	}
-	p.noteContainers(where, old, isNew)
 }
 
 // checkChoice refuses until it is known which copy of the bot's data goes live. It reports whether that is known.

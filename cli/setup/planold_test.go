@@ -98,10 +98,11 @@ func TestThePlanOfAMove(t *testing.T) {
 			cure: asMe + "systemctl --user disable --now bot.service"},
 		{name: "a name like an option", changes: []change{lists("user starts -H.service")},
 			cure: asMe + "systemctl --user disable --now -- -H.service"},
-		{name: "a container that restarts by itself", changes: []change{lists("docker starts bot-1")},
+		{name: "a container that restarts by itself", changes: []change{from(here), lists("docker starts bot-1")},
 			cure: "log in there as root, and run: docker update --restart=no bot-1 && docker stop bot-1",
 			has:  "the volumes and variables of the container bot-1 on a stay behind"},
-		{name: "a stopped container", changes: []change{lists("docker stopped bot-1")}, has: "`docker compose up` on a"},
+		{name: "a stopped container", changes: []change{lists("docker stopped bot-1")}, has: "`docker compose up` on a",
+			cure: "to take them, add --from a:/srv/bot; to go without them, add --accept bot-1"},
 		{name: "a container beside pm2", changes: []change{inDocker("docker stopped bot-1", "saved stopped bot")},
 			cure: "add all of these but that of today's bot, and keep any older bot off yourself: " +
 				"--not-bot old:/srv/bot:bot --not-bot old:/srv/bot:bot-1"},

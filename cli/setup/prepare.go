@@ -67,7 +67,7 @@ func (r *run) readFolder(ctx context.Context) (_ *botFolder, err error) {
 		if err := ssh.Greet(ctx, r.From.Host); err != nil {
 			return nil, fmt.Errorf("--from: %w", err)
 		}
-		if docker, err = r.From.readProject(ctx, r.notBots()); err != nil {
+		if docker, err = r.From.readProject(ctx, r.choices()); err != nil {
 			return nil, err
 		}
 	}
@@ -81,11 +81,18 @@ func (r *run) readFolder(ctx context.Context) (_ *botFolder, err error) {
 	}
 	b.former = underPM2
 	b.docker = docker
+	b.docker.checkSettings(b.envPath(), b.serverSettings)
 	b.isSaved = underPM2.isSaved
 	return b, nil
 }
 
 func (r *run) notBots() []string { return (&facts{known: *r.secrets, request: r.Options}).notBots() }
+
+func (r *run) choices() choices {
+	leave, _ := cleanPaths("--leave", r.Leave) // readPaths reports the errors
+	files, _ := cleanPaths("--files", r.Files)
+	return choices{notBots: r.notBots(), leave: leave, files: files, accept: r.Accept}
+}
 
 func (r *run) readProject() (err error) {
 	r.file, err = project.Read(r.Dir)

@@ -34,6 +34,8 @@ type Options struct {
 
 	// Files are the paths to replicate. If it is nil, setup chooses them, outside the paths of Leave.
 	Files, Leave []string
+	// Accept names what a container has, and the user takes care of himself: see question.
+	Accept []string
 	// From is the folder on the server that has run the bot so far, or nil.
 	From *Folder
 	// FromHere says that the data of Dir goes live, even if a server has other data.

@@ -108,8 +108,7 @@ type Folder struct {
 	Dir  string
 	// usesSudo says that list has read the folder through sudo.
 	usesSudo bool
-	// mounts are the volumes of the bot's container. They count as parts of the folder: see mounts.go.
-	mounts []mount
+	layout
 }
 
 // folderForm matches [USER@]HOST[:PORT]:DIR. A host has colons only between brackets.

@@ -31,8 +31,11 @@ func TestMemory(t *testing.T) { boot(t, "memory") }
 // TestDocker runs the containers of deploy/docker and one of the image alone.
 func TestDocker(t *testing.T) { boot(t, "docker") }
 
-// TestCompose runs an owner's bot with the manual's compose file, and moves one from Compose with `botnode setup`.
+// TestCompose runs an owner's bot with the manual's compose file, and in a panel's container.
 func TestCompose(t *testing.T) { boot(t, "compose") }
+
+// TestMove has `botnode setup` refuse what works only in Docker, and move a bot from Compose.
+func TestMove(t *testing.T) { boot(t, "move") }
 
 // boot starts a machine that runs a script of testdata. Each check of the script is a subtest.
 func boot(t *testing.T, script string) {

@@ -40,17 +40,22 @@ container_of() (
 	printf '%s %s\n' "${name#/}" "$(folder_of_container "$id")"
 )
 
-# folder_of_container prints the first that is the bot's among a container's project and the folders that it mounts,
-# and otherwise fails after it has printed the project, or /.
+# folder_of_container prints the first that is the bot's among a container's project and the folders that it mounts.
+# Otherwise it fails, after it has printed the project, or else a folder that it mounts, or else /.
 folder_of_container() (
 	folders=$(ask_docker inspect --format '{{or (index .Config.Labels "com.docker.compose.project.working_dir") "/"}}
-		{{range .Mounts}}{{if eq .Type "bind"}}{{println .Source}}{{end}}{{end}}' "$1")
+		{{range .Mounts}}{{println .Source}}{{end}}' "$1")
 	printf '%s\n' "$folders" | while read -r folder; do
 		if [ -d "$folder" ] && is_bot_folder "$folder"; then
 			printf '%s\n' "$folder"
 		fi
 	done | grep -a -m 1 . && return
-	printf '%s\n' "$folders" | head -n 1
+	printf '%s\n' "$folders" | while read -r folder; do
+		case $folder in
+		/ | /dev | /dev/* | /proc | /proc/* | /sys | /sys/*) ;;
+		*) [ ! -d "$folder" ] || printf '%s\n' "$folder" ;;
+		esac
+	done | grep -a -m 1 . || printf '%s\n' "$folders" | head -n 1
 	return 1
 )
 

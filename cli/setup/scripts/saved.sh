@@ -70,7 +70,7 @@ token_folders() {
 		for file in "$home/dump.pm2" "$home/dump.pm2.bak"; do
 			[ ! -f "$file" ] || split_list <"$file"
 		done
-	done | grep -aE '"(Bot )?[MNO][A-Za-z0-9_-]{22,27}\.[A-Za-z0-9_-]{6,7}\.[A-Za-z0-9_-]{27,}"' |
+	done | grep -aE "\"(Bot )?$token_pattern\"" |
 		while read -r entry; do
 			printf '[%s]\n' "$entry" | pm2_entries | cut -f 4 | sed 's/^/token /'
 		done

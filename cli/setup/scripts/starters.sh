@@ -32,20 +32,22 @@ may_be_bot() {
 }
 
 # containers prints the bot's containers, and those that run as rivals too: a bot that crashes may have no process just
-# now. A database of the same project may well have the bot's variables, so the program counts too. The official
-# images of the runtimes tell theirs by a variable, and most images have a script called entrypoint.sh.
+# now. Any container with the token counts. So does one of the bot's folder that runs JavaScript or Python, whose image
+# may have the token. The official images of the runtimes tell theirs by a variable, and most images have a script
+# called entrypoint.sh.
 containers() {
 	for id in $(ask_docker ps --all --quiet); do
 		ask_docker inspect --format '{{.Name}} {{.State.Status}} {{.State.Pid}} {{.HostConfig.RestartPolicy.Name}}
 			{{json .Path}} {{json .Args}}
 			{{json .Config.Env}}' "$id" | {
 			read -r name status pid policy && read -r command && read -r variables || exit 0
-			case $variables in
-			*\"NODE_VERSION=* | *\"PYTHON_VERSION=* | *\"BUN_INSTALL* | *\"DENO_VERSION=*) ;;
-			*) may_be_bot "$(printf %s "$command" | sed 's/entrypoint\.sh//')" || exit 0 ;;
-			esac
-			if ! folder=$(folder_of_container "$id"); then
-				[ -n "$mark" ] && [ "${variables#*"$mark"}" != "$variables" ] || exit 0
+			if folder=$(folder_of_container "$id"); then
+				case $variables in
+				*\"NODE_VERSION=* | *\"PYTHON_VERSION=* | *\"BUN_INSTALL* | *\"DENO_VERSION=*) ;;
+				*) may_be_bot "$(printf %s "$command" | sed 's/entrypoint\.sh//')" || has_token || exit 0 ;;
+				esac
+			else
+				[ -n "$mark" ] && has_token || exit 0
 			fi
 			state=stopped
 			case $status:$policy in
@@ -58,6 +60,22 @@ containers() {
 			starter docker root "" $state "${name#/}" "$folder"
 		}
 	done
+}
+
+# token_pattern matches any bot's Discord token.
+token_pattern='[MNO][A-Za-z0-9_-]{22,27}\.[A-Za-z0-9_-]{6,7}\.[A-Za-z0-9_-]{27,}'
+
+# has_token reports whether the container $id has the bot's token in its $command, its $variables, or the settings that
+# it mounts. Without a mark, any token counts.
+has_token() {
+	{
+		printf '%s\n' "$command" "$variables"
+		ask_docker inspect --format '{{range .Mounts}}{{println .Source}}{{end}}' "$id" | while read -r source; do
+			[ -n "$source" ] || continue
+			find -L "$source" "$source/.env" "$source"/config.* "$source"/config/* "$source"/src/config.* \
+				-maxdepth 0 -type f -size -1024k -exec grep -ahvE '^[[:space:]]*([#;*]|/[/*])' {} + 2>/dev/null
+		done
+	} | if [ -n "$mark" ]; then grep -qaF -- "$mark"; else grep -qaE "$token_pattern"; fi
 }
 
 pm2_homes() {
