@@ -16,9 +16,6 @@ import (
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
-// maxReplicatedPaths bounds what operators can add to a worker's replicated paths. Each cut carries the whole list.
-const maxReplicatedPaths = 256
-
 // workerNodeWait is how long a request waits for a node that may be starting.
 const workerNodeWait = 3 * time.Second
 
@@ -57,6 +54,12 @@ func (r fileRoutes) changePaths(change func(*fsm.Bot, *fsm.ChangePaths, []string
 		if err != nil {
 			return err
 		}
+		q.state.View(func(s *fsm.State) {
+			if !s.Allows(fsm.KindChangeFoundPaths) { // a node of the version before couldn't read them
+				cmd.Named = nil
+				cmd.Declined = nil
+			}
+		})
 		ctx, cancel := q.command()
 		defer cancel()
 		if _, err = q.state.Command(ctx, &cmd); err == nil {
@@ -100,16 +103,25 @@ func addPaths(b *fsm.Bot, cmd *fsm.ChangePaths, paths []string) error {
 		cmd.NewLeftOut = append(cmd.NewLeftOut, leftOut)
 	}
 	cmd.New = fileset.Roots(cmd.Old, paths)
+	cmd.Named = paths
 	return checkNewPaths(b, paths)
 }
 
-// removePaths leaves out those of the paths that are inside a folder which stays replicated.
-func removePaths(_ *fsm.Bot, cmd *fsm.ChangePaths, paths []string) error {
-	if unknown := fileset.Uncovered(cmd.Old, paths); len(unknown) > 0 {
-		return errs.WithHint(fmt.Errorf("%w: the replicated path %q", errs.ErrNotFound, unknown[0]),
-			"`botnode files list` shows the paths in its last line")
+// removePaths leaves out those of the paths that are inside a folder which stays replicated. It also takes the state
+// files, which aren't replicated yet.
+func removePaths(b *fsm.Bot, cmd *fsm.ChangePaths, paths []string) error {
+	known := slices.Concat(cmd.Old, b.Files.Unnamed.Local, b.Files.Unnamed.Declined)
+	for _, n := range b.WorkerNodes() {
+		known = append(known, n.WrittenFiles()...)
+	}
+	for _, path := range paths {
+		if !fileset.Overlaps(known, path) {
+			return errs.WithHint(fmt.Errorf("%w: the replicated path %q", errs.ErrNotFound, path),
+				"`botnode files list` shows the paths in its last line")
+		}
 	}
 	cmd.New = fileset.Uncovered(paths, cmd.Old)
+	cmd.Declined = fileset.Uncovered(cmd.New, paths)
 	for _, path := range fileset.Roots(cmd.OldLeftOut, paths) {
 		isJournal := slices.ContainsFunc(fileset.Journals(""), func(end string) bool {
 			return strings.HasSuffix(path, end)
@@ -126,9 +138,9 @@ func removePaths(_ *fsm.Bot, cmd *fsm.ChangePaths, paths []string) error {
 			cmd.NewLeftOut = append(cmd.NewLeftOut, path)
 		}
 	}
-	if len(cmd.NewLeftOut) > maxReplicatedPaths {
+	if len(cmd.NewLeftOut) > fsm.MaxPaths {
 		return fmt.Errorf("%w: at most %d paths can be left out; name a folder in place of its files",
-			errs.ErrRefused, maxReplicatedPaths)
+			errs.ErrRefused, fsm.MaxPaths)
 	}
 	return nil
 }
@@ -139,9 +151,9 @@ func checkNewPaths(b *fsm.Bot, paths []string) error {
 	f := &b.Files
 	next := fileset.Roots(f.Wanted, paths)
 	switch {
-	case len(next) > max(maxReplicatedPaths, len(f.Wanted)):
+	case len(fileset.Uncovered(f.Unnamed.Found, next)) > fsm.MaxPaths && len(next) > len(f.Wanted):
 		return fmt.Errorf("%w: at most %d paths can be replicated; name a folder in place of its files",
-			errs.ErrRefused, maxReplicatedPaths)
+			errs.ErrRefused, fsm.MaxPaths)
 	case len(fileset.Uncovered(f.InForce, paths)) == 0:
 		return nil
 	case len(b.WorkerNodes()) == 0:

@@ -160,12 +160,16 @@ func (t *Trust) changed() {
 // states, so that no number that a client holds is reused.
 func (s *State) Transplant(now *State) {
 	for _, b := range s.botsAndRemoved() {
+		b.Files.Unnamed.keepOn("", nil) // the backup's node may be gone, or belong to another cluster
+		b.Files.BackedUp = nil
 		if had := cmp.Or(now.bots[b.Name], now.removed[b.Name]); had != nil {
 			b.LastPos = max(b.LastPos, had.LastPos)
 			b.kv.rev = max(b.kv.rev, had.kv.rev)
 			b.fence = max(b.fence, had.fence)
 			b.Budget = cmp.Or(had.Budget, b.Budget) // session starts that were used since the backup stay used
+			b.Files.BackedUp = had.Files.BackedUp
 			b.Files.keepSavedOf(&had.Files)
+			b.Files.Unnamed.keepOn(had.Files.Unnamed.Node, had.Files.Unnamed.Local)
 		}
 	}
 	s.trust = now.trust

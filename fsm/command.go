@@ -120,6 +120,7 @@ const (
 	// The list of a worker's replicated paths.
 	KindChangePaths      Kind = 124
 	KindReportFileLimits Kind = 125
+	KindChangeFoundPaths Kind = 147
 
 	// The earlier versions of a worker's files.
 	KindAgeSavedFiles Kind = 89
@@ -157,6 +158,7 @@ const (
 
 	// The cluster's newest backups.
 	KindNoteBackup Kind = 104
+	KindNoteFiles  Kind = 148
 
 	// The list of a bot's errors.
 	KindReportErrors Kind = 106
@@ -270,6 +272,7 @@ var table = map[Kind]func() Command{
 	KindAddHistory:      func() Command { return new(AddHistory) },
 
 	KindChangePaths:      func() Command { return new(ChangePaths) },
+	KindChangeFoundPaths: func() Command { return new(ChangeFoundPaths) },
 	KindReportFileLimits: func() Command { return new(ReportFileLimits) },
 
 	KindSetAlertWebhook: func() Command { return new(SetAlertWebhook) },
@@ -277,6 +280,7 @@ var table = map[Kind]func() Command{
 
 	KindRestartBySetting: func() Command { return new(RestartBySetting) },
 
+	KindNoteFiles:  func() Command { return new(NoteFiles) },
 	KindNoteBackup: func() Command { return new(NoteBackup) },
 
 	KindCountSuperseded: func() Command { return new(CountSuperseded) },

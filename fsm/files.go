@@ -16,8 +16,12 @@ type Files struct {
 	Paths []string
 	// LeftOut has the exceptions to these three lists.
 	LeftOut LeftOut
-	// Restored means that the files are from a backup, and that no node has written them to its disk yet.
+	// Unnamed concerns the files that the worker has created by itself: see files_found.go.
+	Unnamed Unnamed
+	// Restored means that the files are from a backup, aren't known as the cluster's own, and that no node has written
+	// them to its disk yet. BackedUp has the fingerprints of its own, the oldest first: see files_backups.go.
 	Restored bool
+	BackedUp []string
 	// Rev rises with each change of Set, Paths, Claim and Unreplicated.
 	Rev uint64
 	// Claim is a random number that marks the one folder whose files are equal to Set or newer. The folder stores the
@@ -43,6 +47,9 @@ type Files struct {
 
 // obstacle says why the worker's files keep a copy from starting at a node, or returns NoObstacle.
 func (f *Files) obstacle(n *WorkerNode) (ObstacleKind, string) {
+	if u := &f.Unnamed; len(u.Local) > 0 && n.Node.ID != u.Node {
+		return LacksWrites, "only node " + u.Node + " has " + u.Local[0] + ", which isn't replicated"
+	}
 	if f.hasClusterPaths() {
 		return f.clusterPathsObstacle(n)
 	}
@@ -127,13 +134,10 @@ func (c *ClaimFiles) wire(x codec) {
 func (c *ClaimFiles) apply(s *State) Result {
 	return s.changeWorker(c.Bot, func(b *Bot) Result {
 		f := &b.Files
-		runs := b.AnyWorkerCopy(func(cp *Copy) bool { return cp.Node == c.Node && hasBeenStarted(cp) })
-		_, hasExec := b.findExec(func(e Exec) bool { return e.Node == c.Node })
-		runs = runs || hasExec
 		switch {
 		case c.Rev != f.Rev:
 			return errFilesChanged
-		case !runs || c.Claim == 0:
+		case !b.runsAt(c.Node) || c.Claim == 0:
 			return Result{Code: Fenced, Msg: "this node doesn't run the worker"}
 		case c.Claim != f.Claim && f.Unreplicated != "":
 			return refused("the newest files weren't replicated, and this folder doesn't have them; " +
@@ -190,9 +194,11 @@ func (c *ResetFiles) apply(s *State) Result {
 			return refused("a command of `botnode exec` or a migration is using the files on " + b.execs[0].Node.ID)
 		case c.Forget && len(f.InForce) > 0 && b.AnyWorkerCopy(hasBeenStarted):
 			f.Saved = nil
+			b.declineUnflagged(s)
 			b.wantOnly(b.flaggedPaths()) // the files of the other paths are dropped when the worker has ended
 			return Result{}
 		case c.Forget:
+			b.declineUnflagged(s)
 			if f.hasClusterPaths() {
 				f.Wanted = fileset.Roots(b.flaggedPaths(), f.Put.Paths())
 			}
@@ -205,9 +211,10 @@ func (c *ResetFiles) apply(s *State) Result {
 			f.PutRev++ // tells the nodes that the next files don't descend from theirs
 		case f.awaitsFirstCut(), awaitsNewPath:
 			f.Node = ""
-		case f.Unreplicated == "":
+		case f.Unreplicated == "" && len(f.Unnamed.Local) == 0:
 			return refused("the files are replicated, so there is no loss to accept")
 		}
+		f.Unnamed.keepOn("", nil)
 		f.Claim = 0
 		f.Unreplicated = ""
 		f.Rev++
@@ -216,15 +223,23 @@ func (c *ResetFiles) apply(s *State) Result {
 	})
 }
 
+// declineUnflagged keeps the nodes from finding the paths again that ResetFiles forgets.
+func (w *Worker) declineUnflagged(s *State) {
+	if s.hasRules(rulesFoundFiles) {
+		w.Files.Unnamed.decline(fileset.Uncovered(w.flaggedPaths(), w.Files.Wanted))
+	}
+}
+
 // renewFiles prepares the files for a new generation: the next node that runs the worker writes the restored files to
 // its folder.
 func (w *Worker) renewFiles(s *State) {
 	w.abandonExecs()
+	w.forgetFilesBeforeMigration() // a forged backup may have them without a migration
 	clear(w.workerNodes)
 	w.Home = Home{Port: w.Home.Port}
 	if s.hasRules(RulesClusterPaths) {
 		w.wantAllFiles()
-		w.Files.Restored = w.Files.Set.Len()+w.Files.Put.Len() > 0
+		w.Files.Restored = w.Files.areFromOutside()
 	}
 	w.uploads = [targets]upload{}
 	if w.Files.Unreplicated == "" {

@@ -10,7 +10,8 @@ import (
 // the paths of its own --files, and Files.Wanted and Files.InForce are empty.
 //
 // From those rules on, the paths are the cluster's. Commands and flags change Files.Wanted. That list comes into force
-// when no copy of the worker is left, so all copies that have been started replicate the same paths.
+// when no copy of the worker is left, so all copies that have been started replicate the same paths. Only the node
+// that runs them all changes the list in force at once: see files_found.go.
 
 // hasClusterPaths reports whether the cluster has a list of paths. If it hasn't although the rules allow one, no node's
 // WorkerSetup has a path either.
@@ -85,10 +86,8 @@ func (f *Files) clusterPathsObstacle(n *WorkerNode) (ObstacleKind, string) {
 	if why := n.CannotReplicate(f.InForce); why != "" {
 		return LacksPath, why
 	}
-	// A backup may name any path, also that of the bot's code. So it is written only where the machine's owner agrees.
-	unnamed := fileset.Uncovered(n.Paths, f.Wanted)
-	if f.Restored && !n.AcceptsDeploys && len(unnamed) > 0 {
-		return LacksPath, "it needs --files " + unnamed[0] + " or --accept-deploys to write the files of a backup"
+	if path := f.RefusedPath(n); path != "" {
+		return LacksPath, "it needs --files " + path + " or --accept-deploys to write the files of a backup"
 	}
 	newPaths := f.lacking(f.InForce, f.LeftOut.InForce)
 	switch {
@@ -204,9 +203,8 @@ func (x reconciler) settlePaths() (waits bool) {
 	return false
 }
 
-// dropUnwantedFiles drops the cluster's copy of the files that are outside of the wanted paths, or left out.
-func (w *Worker) dropUnwantedFiles() {
-	f := &w.Files
+// dropOtherPaths drops the cluster's copy of the files that are outside of the wanted paths, or left out.
+func (f *Files) dropOtherPaths() {
 	dropped := fileset.Changes{}
 	for _, path := range fileset.Uncovered(f.Wanted, f.Set.Paths()) {
 		dropped[path] = nil
@@ -214,6 +212,12 @@ func (w *Worker) dropUnwantedFiles() {
 	f.Set = WithoutLeftOut(f.Set.With(dropped), f.LeftOut.Wanted)
 	f.LeftOut.OfSet = coveredBy(f.Wanted, fileset.Roots(f.LeftOut.OfSet, f.LeftOut.Wanted))
 	f.Paths = coveredBy(f.Wanted, f.Paths)
+}
+
+// dropUnwantedFiles completes an operator's removal of paths.
+func (w *Worker) dropUnwantedFiles() {
+	f := &w.Files
+	f.dropOtherPaths()
 	if len(f.Wanted) == 0 {
 		f.Unreplicated = ""
 		f.Restored = false

@@ -14,7 +14,12 @@ type ChangePaths struct {
 	Old, New []string
 	// These are for LeftOut.Wanted. They are empty under rules before RulesLeftOut.
 	OldLeftOut, NewLeftOut []string
+	// Named and Declined are the paths that the operator has added and removed, even if that changes no list. They are
+	// empty unless the rules allow ChangeFoundPaths.
+	Named, Declined []string
 }
+
+func (c *ChangePaths) hasChoices() bool { return len(c.Named)+len(c.Declined) > 0 }
 
 func (c *ChangePaths) hasLeftOut() bool { return len(c.OldLeftOut)+len(c.NewLeftOut) > 0 }
 
@@ -25,11 +30,18 @@ func (c *ChangePaths) wire(x codec) {
 	x.string(&c.Bot)
 	x.strings(&c.Old)
 	x.strings(&c.New)
-	if x.hasMore(c.hasLeftOut()) {
-		x.strings(&c.OldLeftOut)
-		x.strings(&c.NewLeftOut)
-		x.require(c.hasLeftOut(), "a change of paths ends with empty lists")
+	if !x.hasMore(c.hasLeftOut() || c.hasChoices()) {
+		return
 	}
+	x.strings(&c.OldLeftOut)
+	x.strings(&c.NewLeftOut)
+	if !x.hasMore(c.hasChoices()) {
+		x.require(c.hasLeftOut(), "a change of paths ends with empty lists")
+		return
+	}
+	x.strings(&c.Named)
+	x.strings(&c.Declined)
+	x.require(c.hasChoices(), "a change of paths ends with empty lists")
 }
 
 func (c *ChangePaths) apply(s *State) Result {
@@ -43,15 +55,20 @@ func (c *ChangePaths) apply(s *State) Result {
 		switch {
 		case c.hasLeftOut() && !s.hasRules(RulesLeftOut):
 			return needsRules(RulesLeftOut)
+		case c.hasChoices() && !s.hasRules(rulesFoundFiles):
+			return needsRules(rulesFoundFiles)
 		case slices.Equal(f.Wanted, c.New) && slices.Equal(f.LeftOut.Wanted, c.NewLeftOut):
-			return Result{}
 		case !slices.Equal(f.Wanted, c.Old), !slices.Equal(f.LeftOut.Wanted, c.OldLeftOut):
 			return errFilesChanged
 		case f.Put.Len() > 0:
 			return errPutWaits
+		default:
+			b.wantOnly(c.New)
+			f.leaveOut(c.NewLeftOut)
 		}
-		b.wantOnly(c.New)
-		f.leaveOut(c.NewLeftOut)
+		f.Unnamed.handOver(c.NewLeftOut)
+		f.Unnamed.name(c.Named)
+		f.Unnamed.decline(c.Declined)
 		return Result{}
 	})
 }

@@ -123,6 +123,7 @@ func (c *WriteFiles) apply(s *State) Result {
 		res := c.write(s, b)
 		if c.To == ToPut && res.Version != 0 && s.hasRules(RulesClusterPaths) {
 			b.Files.want(b.Files.Put.Paths())
+			b.Files.Unnamed.name(b.Files.Put.Paths())
 		}
 		return res
 	})
@@ -190,6 +191,7 @@ func (c *WriteFiles) finish(s *State, b *Bot, set fileset.Set) Result {
 	}
 	f.Set = set
 	f.Paths = c.Paths
+	f.Unnamed.keepOn(f.Unnamed.Node, fileset.Uncovered(f.Paths, f.Unnamed.Local))
 	f.LeftOut.OfSet = f.LeftOut.InForce
 	f.Unreplicated = ""
 	f.Rev++

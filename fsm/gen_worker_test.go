@@ -172,6 +172,7 @@ func (g *gen) replicatedFiles(b *Bot) Command {
 		return &ChangePaths{
 			b.Name, f.Wanted, []string{"data", "more"}[:g.n("paths", 0, 2)],
 			f.LeftOut.Wanted, []string{"data/c"}[:g.n("left out", 0, 1)],
+			[]string{"found"}[:g.n("named", 0, 1)], []string{"found"}[:g.n("declined", 0, 1)],
 		}
 	case 2:
 		return &AgeSavedFiles{b.Name, g.near(f.LastSaved), int64(g.requests) * SavedFilesMS / 8, true}
@@ -273,10 +274,13 @@ func (g *gen) files(b *Bot, cp Copy) Command {
 		&SetAlertWebhook{b.Name, g.near(b.AlertWebhook.Rev), "url"[:g.n("url", 0, 3)]},
 		&SetHeartbeat{SetAlertWebhook{b.Name, g.near(b.Heartbeat.Rev), "url"[:g.n("url", 0, 3)]}},
 		&NoteBackup{BackupMark{uint64(g.n("index", 0, 3)), 1, BackupPlace(g.n("place", 0, 2))}},
+		&NoteFiles{b.Name, "ab"[g.n("fingerprint", 0, 1):]},
 		&StartExec{exec, g.n("alone", 0, 1) == 1},
 		&ExecInRelease{exec, g.near(b.Releases.Current)},
 		&BeginMigration{exec},
 		&EndExec{exec, "failure"[:g.n("failure", 0, 1)]},
-		&ReportFolder{b.Name, cp.Node, Folder{"code", dataPaths}},
+		&ReportFolder{b.Name, cp.Node, Folder{"code", []string{"data", "found"}[:g.n("state files", 1, 2)]}},
+		&ChangeFoundPaths{b.Name, cp.Node, g.near(b.Files.Rev), []string{"found"}, nil},
+		&ChangeFoundPaths{b.Name, cp.Node, g.near(b.Files.Rev), nil, b.Files.Unnamed.Found},
 	})
 }

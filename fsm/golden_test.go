@@ -143,6 +143,8 @@ func samples() map[Kind]Command {
 		KindReportInstall:    &ReportInstall{"b", joe, 1, 2, Install{InstallFailed, "w", "o", 4, 5}},
 		KindClaimFiles:       &ClaimFiles{Bot: "b", Node: joe, Rev: 1, Claim: 2, Unreplicated: "u"},
 		KindResetFiles:       &ResetFiles{Bot: "b", Rev: 2, Forget: true},
+		KindChangeFoundPaths: &ChangeFoundPaths{Bot: "b", Node: joe, Rev: 1, Add: dataPaths, Drop: []string{"a"}},
+		KindNoteFiles:        &NoteFiles{Bot: "b", Fingerprint: "f"},
 		KindChangePaths:      &ChangePaths{Bot: "b", Old: dataPaths, New: []string{"a", "b"}},
 		KindReturnWorker:     &ReturnWorker{"b", RecentMoves{joe, 1, 2}},
 		KindReportPort:       &ReportPort{"b", 1, 2},

@@ -54,6 +54,7 @@ var rulesOf = map[Kind]uint64{
 	KindEndTrial:      rulesFiles,
 
 	KindChangePaths:      RulesClusterPaths,
+	KindChangeFoundPaths: rulesFoundFiles,
 	KindReportFileLimits: RulesClusterPaths,
 
 	KindStartExec:      rulesExecs,
@@ -88,6 +89,7 @@ var rulesOf = map[Kind]uint64{
 	KindAnnounceTransfer: RulesHome,
 
 	KindAgeSavedFiles: RulesSavedFiles,
+	KindNoteFiles:     rulesOwnBackups,
 	KindNoteBackup:    RulesBackupFacts,
 
 	KindRepair:       rulesRepair,
@@ -249,6 +251,10 @@ const (
 	rulesDrainsOn = 13 // a worker's copy that a signal stops, and that has no successor, runs new events until it ends
 
 	rulesLogouts = 13 // a logout from the console ends all copies of its cookie
+
+	rulesFoundFiles = 13 // a worker's state files are replicated by themselves, or keep it on their node
+
+	rulesOwnBackups = 13 // the state knows the worker's files in the cluster's own backups
 
 	rulesNeededHome = 13 // a worker may return to its home node without the setting failback
 

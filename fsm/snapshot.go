@@ -71,6 +71,7 @@ type Capture struct {
 	metadata   []byte
 	bots       []botCapture
 	staleFiles bool
+	ownFiles   []OwnFiles
 }
 
 // botCapture is one bot's part of a Capture.
@@ -99,6 +100,7 @@ func (s *State) capture(index uint64) *Capture {
 	c := &Capture{index: index, generation: s.Generation, digest: s.Digest(), counts: s.Counts(), metadata: w.b}
 	c.format = formatJSON
 	c.rules = s.Rules
+	c.ownFiles = s.OwnFiles()
 	for _, name := range s.BotNames() {
 		b := s.bots[name]
 		bc := botCapture{

@@ -50,6 +50,18 @@ var addedFields = [...]savedField{
 		field:   func(t *AdminTokens) *[]endedLogin { return &t.ended },
 		wire:    wireEndedLogins,
 	},
+	7: addedField[Bot, Unnamed]{
+		rules:   rulesFoundFiles,
+		holders: (*State).botsAndRemoved,
+		field:   func(b *Bot) *Unnamed { return &b.Files.Unnamed },
+		wire:    func(x codec, u *Unnamed) { u.wire(x) },
+	},
+	8: addedField[Bot, []string]{
+		rules:   rulesOwnBackups,
+		holders: (*State).botsAndRemoved,
+		field:   func(b *Bot) *[]string { return &b.Files.BackedUp },
+		wire:    codec.strings,
+	},
 }
 
 // savedField is an addedField of any type.

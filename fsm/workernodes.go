@@ -173,6 +173,7 @@ func (c *SetUpWorker) apply(s *State) Result {
 			b.workerNodes[c.Node.ID] = WorkerNode{WorkerSetup: c.WorkerSetup}
 			if s.hasRules(RulesClusterPaths) {
 				b.Files.want(c.Paths)
+				b.Files.Unnamed.name(c.Paths)
 			}
 		}
 		return Result{}
@@ -206,6 +207,9 @@ func (c *ReportFolder) apply(s *State) Result {
 		}
 		n.Folder = Folder{shorten(c.Code), slices.Clip(c.StateFiles[:min(len(c.StateFiles), MaxStateFiles)])}
 		b.workerNodes[c.Node.ID] = n
+		if local, counts := s.localFilesAfter(b, c.Node, &n.Folder); counts {
+			b.Files.Unnamed.keepOn(c.Node.ID, local)
+		}
 		return Result{}
 	})
 }

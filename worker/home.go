@@ -11,14 +11,16 @@ import (
 const (
 	// ReleasesDir has the installed versions of the worker's code.
 	ReleasesDir = "botnode-releases"
-	// AsideDir has the bot's files that botnode had to move out of the way. It is never deleted.
+	// AsideDir has the bot's files that botnode had to move out of the way. They expire: see worker/folder.
 	AsideDir = "botnode-aside"
+	// AsideLayout is the format of the times after which the folders in AsideDir are named.
+	AsideLayout = "2006-01-02T15-04-05.000000Z"
 )
 
 // AsideFolder returns the path of a folder in AsideDir that is named after the current time. It doesn't create the
 // folder.
 func AsideFolder(home string) string {
-	return filepath.Join(home, AsideDir, time.Now().UTC().Format("2006-01-02T15-04-05.000000Z"))
+	return filepath.Join(home, AsideDir, time.Now().UTC().Format(AsideLayout))
 }
 
 // BootID returns an id that changes with each reboot of the machine, or "" if the system has none. Callers store it to

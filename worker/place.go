@@ -28,7 +28,7 @@ type Place struct {
 	Dir string
 	// Command is the release's own command, which replaces Options.Command. May be nil.
 	Command []string
-	// Files are the paths that are replicated while the copy runs, relative to Dir. The Keeper only reads them.
+	// Files are the paths that are replicated at the copy's start, relative to Dir. The Keeper only reads them.
 	Files []string
 	// Bin are folders that come first in the copy's PATH.
 	Bin []string

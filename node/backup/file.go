@@ -34,7 +34,11 @@ func (k *Keeper) write(to io.Writer, occasion string) (h backupfile.Header, err 
 	if _, err := c.WriteTo(w); err != nil {
 		return h, err
 	}
-	return h, w.Close()
+	if err := w.Close(); err != nil {
+		return h, err
+	}
+	k.noteFiles(c.OwnFiles())
+	return h, nil
 }
 
 // sealWith encrypts backups if the cluster has a secret.

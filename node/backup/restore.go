@@ -138,9 +138,11 @@ func (k *Keeper) prepare(b *Backup, o api.RestoreOptions) (*prepared, error) {
 	known, all := k.o.Node.KnownRules()
 	rules := b.State.Rules
 	var removed []string
+	var present []fsm.OwnFiles
 	k.o.State.View(func(s *fsm.State) {
 		p.standing = s.Standing()
 		removed = s.RemovedBots()
+		present = s.OwnFiles()
 		p.renewal.Generation = max(s.Generation, b.State.Generation) + 1
 		b.State.Transplant(s) // keep this cluster's certificates
 	})
@@ -157,11 +159,17 @@ func (k *Keeper) prepare(b *Backup, o api.RestoreOptions) (*prepared, error) {
 		return nil, err
 	}
 	p.held = b.State.BotsHeld
+	b.State.Vouch(present)
 	c, res := b.State.Renew(b.Index, p.renewal)
 	if res.Code != fsm.OK {
 		return nil, fmt.Errorf("%w: %s", errs.ErrRefused, res.Msg)
 	}
 	defer c.Release()
+	if isTrial := k.o.HoldBots && p.held != ""; !isTrial {
+		if err := k.checkFiles(b.State); err != nil {
+			return nil, err
+		}
+	}
 	c.Pack()
 	p.index = c.Index()
 	f, err := newSpool(k.o.Dir)

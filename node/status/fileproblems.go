@@ -82,7 +82,8 @@ func (f *finder) stateFiles(w *api.Worker) {
 	expectsReplication := len(w.Folders) > 1 || isDeployed
 	if len(paths) > 0 && expectsReplication {
 		f.add("worker_state_files",
-			"replicate those that matter: `botnode files add "+asArguments(paths)+"`; delete the others on that node",
+			"replicate those that matter: `botnode files add "+asArguments(paths)+"`; leave the others out with "+
+				"`botnode files remove PATH`. Until then, no other node starts a bot that needs them",
 			"the worker of bot %s has files that aren't replicated, and would be lost with their machine: %s on %s",
 			w.Bot, strings.Join(paths, ", "), strings.Join(nodes, ", "))
 	}

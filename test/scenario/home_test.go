@@ -143,20 +143,6 @@ func TestWorkerReturnsByItselfForItsDatabase(t *testing.T) {
 	})
 }
 
-// The cluster forgets a node's files at its death, so the node has to find them again without running the bot.
-func TestWorkerReturnsByItselfForItsFiles(t *testing.T) {
-	t.Parallel()
-	simtest.Run(t, func(t *testing.T) {
-		c := clusterWithPlainHome(t, idleBot)
-		c.Must(os.WriteFile(filepath.Join(c.Nodes["robert"].Home, "bot.db"), []byte("rows"), 0o600))
-		c.awaitWorker("the file is known", func(*api.Worker) bool {
-			return c.Problem("joe", "worker_state_files").Code != ""
-		})
-		c.rebootHome()
-		c.awaitPlaces("robert", "robert", "robert")
-	})
-}
-
 func TestHomeThatCannotStartTheBotIsTriedOnce(t *testing.T) {
 	t.Parallel()
 	simtest.Run(t, func(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/botnode/botnode/admin/api"
@@ -60,4 +61,27 @@ func TestAFlagTakesTheFilesOfTheNodeThatRunsTheBot(t *testing.T) {
 	p.deploy("two")
 	p.moveTo(other)
 	p.answers("!read notes.json", "kept")
+}
+
+// The bot creates the file in a release, and nobody names it.
+func TestAFileThatTheBotCreatesFollowsIt(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	p.deploy("one")
+	p.serving()
+	p.answers("!append warns.json 1", "1")
+	p.awaitWorker("the file is replicated", func(w api.Worker) bool {
+		return w.Files != nil && slices.Contains(w.Files.Paths, "warns.json")
+	})
+	p.answers("!append warns.json 2", "12")
+	lost := p.host()
+	p.end(syscall.SIGKILL, lost)
+	p.answers("!append warns.json 3", "123")
+	p.launch(lost)
+	p.deploy("two")
+
+	p.answers("!append notes/1.json new", "new")
+	p.end(syscall.SIGTERM, p.host())
+	p.answers("!read notes/1.json", "new")
+	p.answers("!read warns.json", "123")
 }

@@ -199,7 +199,7 @@ func withJournals(from, to string, move func(from, to string) error) error {
 	return removeJournals(from)
 }
 
-// aside moves files that are in the way into one new folder below botnode-aside, so that none is ever destroyed.
+// aside moves files that are in the way into one new folder below botnode-aside, so that they can be got back.
 type aside struct {
 	log   *zap.Logger
 	dir   string

@@ -12,10 +12,10 @@ import (
 // are committed: after a failover, a user would have seen a reply whose data is lost. So two things wait for the files:
 // a request that writes to Discord, and the report that events are finished.
 
-// commitFiles returns when the files that the copy has written so far are committed. It returns at once if the copy has
-// no replicated files, or if c is nil.
+// commitFiles returns when the files that the copy has written so far are committed. A copy that has started without
+// replicated paths may have some by now. It returns at once under `botnode run`, or if c is nil.
 func (c *Copy) commitFiles(ctx context.Context) error {
-	if c == nil || c.worker == nil || len(c.worker.Files) == 0 {
+	if c == nil || c.worker == nil || !c.worker.IsNodesOwn || c.host.o.CommitFiles == nil {
 		return nil
 	}
 	return c.host.o.CommitFiles(ctx)

@@ -11,8 +11,8 @@ import (
 	"github.com/botnode/botnode/worker"
 )
 
-// aside moves files that are in the way into one new folder below botnode-aside, so that botnode never destroys a bot's
-// data. The folder is created for the first such file. report then tells the operator what was moved.
+// aside moves files that are in the way into one new folder below botnode-aside, so that an operator can get them
+// back. The folder is created for the first such file. report then tells the operator what was moved.
 type aside struct {
 	log     *zap.Logger
 	dir     string

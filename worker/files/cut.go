@@ -42,6 +42,7 @@ type cut struct {
 
 	unfinished map[string]bool // the files that are being written, of which set has an earlier version
 	taken      map[string]bool // the files of which set has a version that was read after began
+	putOff     map[string]bool // the files that the next cut has to read, even if they don't change
 	closes     map[string]int  // for each file, in how many rounds a writer had closed it
 	leaseless  bool            // the kernel grants no lease for some file, so writers can't be kept out during a read
 
@@ -55,7 +56,7 @@ type cut struct {
 func (f *folder) newCut(from fileset.Set) *cut {
 	return &cut{
 		folder: f, began: time.Now(), set: from, lastRead: map[string]fileset.Contents{},
-		unfinished: map[string]bool{}, taken: map[string]bool{}, closes: map[string]int{},
+		unfinished: map[string]bool{}, taken: map[string]bool{}, closes: map[string]int{}, putOff: map[string]bool{},
 	}
 }
 
@@ -85,6 +86,7 @@ func (c *cut) take(ctx context.Context) error {
 		c.count = countAtStart
 		c.watcher.mark(slices.Collect(maps.Keys(c.unfinished))...)
 	}
+	c.watcher.mark(slices.Collect(maps.Keys(c.putOff))...)
 	return errors.Join(c.set.CheckSize(), c.checkWiped())
 }
 
@@ -172,6 +174,8 @@ func (c *cut) round() (calm bool, err error) {
 				c.taken[v.Path] = true
 				c.o.known.add(v, c.began)
 			}
+		case keepForNow:
+			c.putOff[v.Path] = true
 		case keep: // c.set keeps the version that it has
 		}
 	}
@@ -219,7 +223,8 @@ func (c *cut) checkWiped() error {
 			continue
 		}
 		folderIsGone := isFolder(base.Get(r.path)) && c.set.Get(r.path) == nil
-		if folderIsGone || !exists(filepath.Join(c.home, markerName)) {
+		// Nobody has said that a found folder is to last, so the program may remove it.
+		if (folderIsGone && !c.isFound(r)) || !exists(filepath.Join(c.home, markerName)) {
 			return fmt.Errorf("%s has been removed; the cluster keeps its last version", r.at)
 		}
 	}

@@ -79,7 +79,10 @@ type Keeper struct {
 	ctx     context.Context // ends with Close
 	cancel  context.CancelFunc
 	opening chan struct{}          // has an element while Open runs, so that calls take turns
-	current atomic.Pointer[folder] // the folder that was opened last
+	current atomic.Pointer[folder] // the folder that was opened last; nil after a start without replicated paths
+
+	idleLock chan struct{} // has an element while idle is in use, which may last for a proposal
+	idle     runs          // the runs that have no folder, since no path is replicated
 }
 
 // New returns a keeper, which touches nothing before Open.
@@ -87,7 +90,7 @@ func New(o Options) *Keeper {
 	o.times = cmp.Or(o.times, defaultTimes)
 	o.largeJournal = cmp.Or(o.largeJournal, largeJournal)
 	o.known = knownFiles{}
-	k := &Keeper{o: o, opening: make(chan struct{}, 1)}
+	k := &Keeper{o: o, opening: make(chan struct{}, 1), idleLock: make(chan struct{}, 1)}
 	k.ctx, k.cancel = context.WithCancel(context.Background())
 	return k
 }
@@ -101,9 +104,6 @@ func (k *Keeper) Open(ctx context.Context, at *worker.Place) (worker.Run, error)
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	if len(at.Files) == 0 {
-		return worker.EmptyRun{}, nil
-	}
 	r, err := k.open(ctx, at)
 	if err != nil {
 		return nil, fmt.Errorf("replicated files: %w", err)
@@ -113,24 +113,33 @@ func (k *Keeper) Open(ctx context.Context, at *worker.Place) (worker.Run, error)
 
 // open lets a copy join the copies that are running. If none is, it opens a new folder.
 func (k *Keeper) open(ctx context.Context, at *worker.Place) (*run, error) {
-	home, err := filepath.Abs(k.o.Home)
+	home, err := k.home()
 	if err != nil {
 		return nil, err
 	}
-	home = resolve(home)
-	r := &run{dir: resolve(cmp.Or(at.Dir, home)), moved: at.Moved, isExec: at.IsExec}
+	r := &run{keeper: k, dir: resolve(cmp.Or(at.Dir, home)), files: at.Files, moved: at.Moved, isExec: at.IsExec}
+	if k.beginIdle(r, nil) {
+		return r, nil
+	}
 	if err := k.o.Cluster.Sync(ctx); err != nil {
 		return nil, err
 	}
-	if f := k.current.Load(); f != nil {
-		if slices.Equal(f.o.Paths.Names(), at.Files) && f.addUser() {
-			if err := f.join(ctx, r, home); !errors.Is(err, errEnding) {
+	last := k.current.Load()
+	if last != nil {
+		if last.addUser() {
+			if err := last.join(ctx, r, home); !errors.Is(err, errEnding) {
 				return r, err
 			}
 		}
-		if err := await(ctx, f.ended); err != nil {
+		if err := await(ctx, last.ended); err != nil {
 			return nil, err
 		}
+	}
+	if k.beginIdle(r, last) {
+		return r, nil
+	}
+	if !slices.Equal(at.Files, k.pathsInForce()) { // another copy has found a path just before its end
+		return nil, errors.New("the paths have changed during the start")
 	}
 	f, err := k.newFolder(home, at.Files)
 	if err != nil {
@@ -154,16 +163,52 @@ func (k *Keeper) open(ctx context.Context, at *worker.Place) (*run, error) {
 	return r, nil
 }
 
+// home returns the node's working directory, without links.
+func (k *Keeper) home() (string, error) {
+	home, err := filepath.Abs(k.o.Home)
+	return resolve(home), err
+}
+
+func (k *Keeper) pathsInForce() (paths []string) {
+	k.o.Cluster.View(func(s *fsm.State) { paths = s.ReplicatedPaths(k.o.Bot, k.o.Paths.Names()) })
+	return paths
+}
+
+// beginIdle lets a run begin without a folder, if none is needed. ended is the last folder, if that has ended.
+func (k *Keeper) beginIdle(r *run, ended *folder) bool {
+	k.idleLock <- struct{}{}
+	defer func() { <-k.idleLock }()
+	files, _ := (&claim{o: &k.o}).applied()
+	hasNoPaths := len(r.files)+len(files.InForce) == 0
+	isBesideIdleRun := len(k.idle) > 0 && awaitsFirstCut(&files, k.o.Cluster.Self()) // Adopt opens a folder for both
+	needsNoFolder := k.current.Load() == ended && (hasNoPaths || isBesideIdleRun)
+	if needsNoFolder {
+		r.folder = nil
+		k.idle = append(k.idle, r)
+		k.current.Store(nil)
+	}
+	return needsNoFolder
+}
+
+// endIdle forgets a run that has no folder. It returns false for any other run.
+func (k *Keeper) endIdle(r *run) bool {
+	k.idleLock <- struct{}{}
+	defer func() { <-k.idleLock }()
+	k.idle = slices.DeleteFunc(k.idle, func(other *run) bool { return other == r })
+	return r.folder == nil
+}
+
 // newFolder checks that this node can replicate the paths, and returns a folder for them.
 func (k *Keeper) newFolder(home string, paths []string) (f *folder, err error) {
 	o := k.o
 	if o.Paths, err = ParsePaths(home, paths, o.Private...); err != nil {
 		return nil, err
 	}
-	for path := range o.Paths {
-		o.Paths[path] = o.Paths[path] || k.o.Paths[path] // only a flag can end in a slash
-	}
 	files, _ := (&claim{o: &o}).applied()
+	for path, isFolder := range o.Paths {
+		isCreatedByTheProgram := slices.Contains(files.Unnamed.Found, path)
+		o.Paths[path] = (isFolder && !isCreatedByTheProgram) || k.o.Paths[path] // only a flag can end in a slash
+	}
 	o.leftOut = files.LeftOut.InForce // it changes only while no copy runs
 	if f, err = newFolder(&o, home); err != nil || len(k.o.Paths) > 0 {
 		return f, err
@@ -183,7 +228,7 @@ func (k *Keeper) newFolder(home string, paths []string) (f *folder, err error) {
 func (k *Keeper) Commit(ctx context.Context) error {
 	f := k.current.Load()
 	if f == nil {
-		return errClaimLost
+		return nil
 	}
 	return f.commit(ctx)
 }

@@ -2,9 +2,12 @@ package files
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"go.uber.org/zap"
+
+	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
 // After a failed cut, the next attempt waits idleFactor times as long as the failed one took. That keeps the attempts
@@ -21,6 +24,10 @@ func (f *folder) replicate(ctx context.Context) error {
 	resuming := f.claim.files.Unreplicated != ""
 	c := f.newCut(f.claim.files.Set)
 	err := c.take(ctx)
+	if errors.Is(err, fileset.ErrTooLarge) && f.makeRoom(ctx) {
+		c = f.newCut(f.claim.files.Set)
+		err = c.take(ctx)
+	}
 	if err == nil && resuming {
 		// While the files were unreplicated, the bot's answers didn't wait, not even during the cut above. The commit
 		// that calls the files replicated again must have the writes behind those answers. So callers are made to wait

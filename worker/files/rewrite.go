@@ -19,16 +19,18 @@ import (
 // doubt" for a moment, and is taken only if the program lives on.
 //
 // If an open file isn't torn, the cut may have no way to tell whether it is complete. It then waits a short time for
-// the close. If none comes, the file counts as "held" open for good, and cuts take it as it is from then on.
+// the close. If none comes, the file counts as "held" open for good, and cuts take it as it is from then on. But if the
+// file has shrunk, cuts keep the version before for as long as a rewrite may last.
 
 // verdict is what a cut does with the version of a file that it has just read.
 type verdict int
 
 const (
-	take  verdict = iota // the cut takes this version
-	retry                // the file may be half written, so the cut reads it again
-	keep                 // the file is half written and waiting doesn't help, so the cut keeps the version before
-	omit                 // the cut leaves the file out, since it is a journal that SQLite doesn't need
+	take       verdict = iota // the cut takes this version
+	retry                     // the file may be half written, so the cut reads it again
+	keep                      // the file is half written and waiting doesn't help, so the cut keeps the version before
+	keepForNow                // as keep, but the file may be complete, so the next cut reads it again
+	omit                      // the cut leaves the file out, since it is a journal that SQLite doesn't need
 )
 
 // slowRewrite is the duration from which a rewrite counts as slow. If a slow rewrite leaves the file shorter than
@@ -204,7 +206,7 @@ func (r *rewrites) judgeOpen(v version, old fileset.Contents, began time.Time) v
 	}
 	o.observe(now, file.Size(), torn || file.Size() < old.Size())
 	patience := r.times.stalled
-	if torn && r.stalls[file.Path] { // a program that has stalled here before will probably do so each time
+	if r.stalls[file.Path] { // a program that has stalled here before will probably do so each time
 		patience /= 10
 	}
 	// The cut waits for a rewrite as long as the last progress is recent, and the whole rewrite hasn't taken too long.
@@ -216,6 +218,10 @@ func (r *rewrites) judgeOpen(v version, old fileset.Contents, began time.Time) v
 		o.stalled = true
 		r.stalls[file.Path] = true
 		return keep
+	case o.truncated && now.Sub(o.since) < r.times.rewrite: // it has stalled, or keeps the emptied file open for good
+		o.stalled = true
+		r.stalls[file.Path] = true
+		return keepForNow
 	case now.Sub(o.since) >= r.times.open: // the file isn't torn, and has been open for long
 		o.noteHeld()
 		return take

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/worker"
 )
 
@@ -149,4 +150,34 @@ func TestARestlessRewriterIsTakenWhole(t *testing.T) {
 			})
 		})
 	}
+}
+
+// What stalls a writer, such as a slow disk, may also cost the node its bot. JSON is the control.
+func TestAStalledRewriteKeepsTheLastClosedVersion(t *testing.T) {
+	for path, whole := range (texts{"data/a.json": "[1,2]", "data/a.csv": "alice,1\nbob,2\n"}) {
+		t.Run(path, func(t *testing.T) {
+			n := newCluster(t).node("joe", "data")
+			n.o.times.stalled = 20 * time.Millisecond
+			n.write(texts{path: whole})
+			n.start("")
+			file := n.openFile(path, os.O_TRUNC)
+			fmt.Fprint(file, whole[:3])
+			n.commits(texts{path: whole})
+			fmt.Fprint(file, "3", whole[3:])
+			check(t, file.Close())
+			n.commits(texts{path: whole[:3] + "3" + whole[3:]})
+		})
+	}
+}
+
+func TestAFileThatIsEmptiedAndKeptOpenIsTakenInTheEnd(t *testing.T) {
+	n := newCluster(t).node("joe", "data")
+	n.o.times.stalled = 20 * time.Millisecond
+	n.o.times.rewrite = 300 * time.Millisecond
+	n.write(texts{"data/a": "the last run"})
+	n.start("")
+	fmt.Fprint(n.openFile("data/a", os.O_TRUNC), "new")
+	wait.Until(t, "a cut has the file, without another write", func() bool {
+		return n.Commit(t.Context()) == nil && n.committed()["data/a"] == "new"
+	})
 }

@@ -18,7 +18,9 @@ var errEnding = errors.New("the folder's other copies have ended")
 // run is one copy's use of the replicated files, where a copy is one run of the worker's program. During a deploy, two
 // copies may use the same folder at once.
 type run struct {
-	folder    *folder
+	keeper    *Keeper
+	folder    *folder                          // nil while no path is replicated
+	files     []string                         // see worker.Place
 	dir       string                           // the copy's working directory
 	moved     []string                         // see worker.Place
 	isExec    bool                             // see worker.Place
@@ -31,6 +33,9 @@ func (r *run) Started(p worker.Processes) { r.processes.Store(&p) }
 // Close implements worker.Run. It is called when the copy has ended. After the last copy, it repairs half-written files
 // and commits the files one last time.
 func (r *run) Close(ctx context.Context, killed bool) {
+	if r.keeper.endIdle(r) {
+		return
+	}
 	f := r.folder
 	// The job goes on even if ctx ends, and logs its own failure.
 	_ = f.do(ctx, 1, func(ctx context.Context, last bool) error {
@@ -103,11 +108,14 @@ func (f *folder) begin(ctx context.Context, r *run) error {
 }
 
 // join lets a copy run beside those that use the folder already. The caller has called addUser. If all of those copies
-// are ending, join fails with errEnding, so that the files they have left half written are repaired first.
+// are ending, join fails with errEnding, so that the files they have left half written are repaired first. So
+// it does if an operator has changed the paths since their start.
 func (f *folder) join(ctx context.Context, r *run, home string) error {
 	return f.admit(ctx, r, func(context.Context, bool) error {
 		isAlive := func(other *run) bool { return !(runs{other}).ending() }
-		if !slices.ContainsFunc(f.runs, isAlive) {
+		paths := f.o.Paths.Names()
+		hasSamePaths := slices.Equal(paths, r.files) || slices.Equal(paths, r.keeper.pathsInForce())
+		if !hasSamePaths || !slices.ContainsFunc(f.runs, isAlive) {
 			return errEnding
 		}
 		for _, root := range f.roots {

@@ -53,12 +53,12 @@ type event struct {
 // The watcher also passes the events of each large SQLite database to a tracker (tracker.go). The tracker opens the
 // database's journal when that is created, and learns from it which parts of the database are written.
 type watcher struct {
-	roots   []string       // the paths of --files
-	leftOut []string       // the paths in them whose changes don't count
+	leftOut []string       // the paths in the roots whose changes don't count
 	closing sync.WaitGroup // the goroutines in which trackers close journals
 
 	mu    sync.Mutex // guards what follows; reading the queue never blocks
 	queue *queue     // nil after close
+	roots []string   // the replicated paths
 	// watches says, by a watch's id and then by a file's name, which paths an event counts for. See watch.
 	watches   map[int]map[string][]string
 	dirty     dirty               // what has changed since the last take
@@ -146,8 +146,36 @@ func (w *watcher) mark(paths ...string) {
 
 // markAll counts all replicated paths as changed.
 func (w *watcher) markAll() {
-	for _, root := range w.roots {
+	w.mu.Lock()
+	roots := w.roots
+	w.mu.Unlock()
+	for _, root := range roots {
 		w.mark(withJournals(root)...)
+	}
+}
+
+// setRoots replaces the replicated paths, and counts all of them as changed. No other path counts from now on.
+func (w *watcher) setRoots(roots []string) {
+	defer w.markAll()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.roots = roots
+	isDropped := func(path string) bool { return !fileset.Covers(roots, path) }
+	for id, names := range w.watches {
+		for name, paths := range names {
+			names[name] = slices.DeleteFunc(paths, isDropped)
+		}
+		maps.DeleteFunc(names, func(_ string, paths []string) bool { return len(paths) == 0 })
+		if len(names) == 0 {
+			w.queue.remove(id)
+			delete(w.watches, id)
+		}
+	}
+	maps.DeleteFunc(w.dirty, func(path string, _ bool) bool { return isDropped(path) })
+	for database := range w.trackers {
+		if isDropped(database) {
+			w.untrack(database)
+		}
 	}
 }
 

@@ -4,7 +4,7 @@
 //   - worker/releases, the installer, puts each deployed version of the code into a folder of its own.
 //   - worker/botfiles, the mover, takes the bot's own files into that folder, and back.
 //   - worker/files, the replication, commits the files under certain paths to the cluster.
-//   - worker/survey reports the code, and the files that nothing replicates.
+//   - worker/survey reports the code, and the files that nothing replicates yet.
 //
 // run.go has the steps of a start and of an end.
 package folder
@@ -13,6 +13,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -29,6 +30,9 @@ import (
 // linkInterval is how often the working directory's links to a running bot's files are checked, for an edit of the
 // owner's and for files that have come or gone.
 const linkInterval = time.Second
+
+// surveyTimeout bounds how long one turn of the survey waits for the cluster.
+const surveyTimeout = 5 * time.Second
 
 // Options configure a Folder.
 type Options struct {
@@ -52,6 +56,7 @@ type Folder struct {
 	installer   *releases.Installer
 	replication *files.Keeper
 	survey      *survey.Survey
+	surveying   chan struct{} // has an element during updateSurvey, so that calls take turns
 
 	mu    sync.Mutex // is held while files are moved or listed, and guards what follows
 	mover *botfiles.Mover
@@ -66,6 +71,7 @@ type Folder struct {
 // the cluster has to know of the folder. The worker needs a Logger.
 func New(o Options, w *worker.Options) (f *Folder, err error) {
 	f = &Folder{o: o, unlock: func() error { return nil }, ended: make(chan struct{})}
+	f.surveying = make(chan struct{}, 1)
 	if len(o.Files) > 0 {
 		if f.unlock, err = files.LockHome(w.Dir); err != nil {
 			return nil, err
@@ -104,14 +110,20 @@ func (f *Folder) acceptsDeploys() bool { return f.worker.Settings.AcceptsDeploys
 func (f *Folder) Run(ctx context.Context) {
 	var loops sync.WaitGroup
 	defer loops.Wait()
+	loops.Go(func() {
+		f.expireAside(time.Now())
+		pause.Every(ctx, asideInterval, f.expireAside)
+	})
 	if f.acceptsDeploys() {
 		loops.Go(func() { f.installer.Run(ctx) })
 		loops.Go(func() { pause.Every(ctx, linkInterval, func(time.Time) { f.checkLinks() }) })
 	}
-	if f.acceptsDeploys() || f.o.Survey {
-		loops.Go(func() { pause.Every(ctx, survey.Interval, func(time.Time) { f.updateSurvey(ctx) }) })
+	if f.isSurveyed() {
+		loops.Go(func() { pause.Every(ctx, survey.Interval, func(time.Time) { f.updateSurvey(ctx, false) }) })
 	}
 }
+
+func (f *Folder) isSurveyed() bool { return f.acceptsDeploys() || f.o.Survey }
 
 func (f *Folder) checkLinks() {
 	f.mu.Lock()
@@ -120,11 +132,42 @@ func (f *Folder) checkLinks() {
 	f.mover.UpdateLinks()
 }
 
-func (f *Folder) updateSurvey(ctx context.Context) {
-	if f.survey.IsDue() {
+// updateSurvey reports the files that nothing replicates, and has them replicated if that is possible.
+func (f *Folder) updateSurvey(ctx context.Context, atAnEnd bool) {
+	ctx, cancel := context.WithTimeout(ctx, surveyTimeout)
+	defer cancel()
+	select {
+	case f.surveying <- struct{}{}:
+		defer func() { <-f.surveying }()
+	case <-ctx.Done():
+		return
+	}
+	if hasLooked := f.report(ctx, atAnEnd); !hasLooked || f.mayRunTwoReleases() {
+		return
+	}
+	// The next look tries again. Until then the status names the files, and the worker stays on this node.
+	if err := f.replication.Adopt(ctx, f.survey.Replicable()); err != nil {
+		f.worker.Logger.Debug("can't begin to replicate the bot's state files", zap.Error(err))
+	}
+	f.report(ctx, false) // a look is due if the paths have changed
+}
+
+// report looks at the folder if that is due, and tells the cluster what it doesn't know yet.
+func (f *Folder) report(ctx context.Context, atAnEnd bool) (hasLooked bool) {
+	isDue := f.survey.IsDue(atAnEnd)
+	if isDue {
 		f.survey.Look(f.written())
 	}
 	f.survey.Report(ctx)
+	return isDue
+}
+
+// mayRunTwoReleases reports whether a program of another release may start beside those that run. It would need links
+// to the replicated paths, and those are made only for the paths of a start.
+func (f *Folder) mayRunTwoReleases() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return slices.ContainsFunc(f.runs, func(r *run) bool { return f.releasesMayMeet(r.at) })
 }
 
 // written returns the files that the bot has written in releases on this node.

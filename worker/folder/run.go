@@ -52,6 +52,9 @@ func (r *run) Started(p worker.Processes) {
 // directory, and only then lets the release's folder go.
 func (r *run) Close(ctx context.Context, killed bool) {
 	if r.survey != nil {
+		if r.folder.isSurveyed() { // the next start may be on another node, and needs the files that are new
+			r.folder.updateSurvey(ctx, true)
+		}
 		r.survey.Close(ctx, killed)
 	}
 	if r.replication != nil {

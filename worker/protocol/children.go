@@ -90,6 +90,7 @@ func (c *WorkerCopy) StartChild(offer *fsm.Offer, result fsm.Result) *WorkerCopy
 	child.Standby = c.Standby
 	child.Release = c.Release
 	child.Files = c.Files
+	child.IsNodesOwn = c.IsNodesOwn
 	child.setShards(offer.Shards)
 	child.family.parent = c
 	c.family.children = append(c.family.children, child)

@@ -15,8 +15,10 @@ type WorkerCopy struct {
 	Standby bool
 	// Release is the number of the release whose code the copy runs; 0 for the code in the supervisor's own folder.
 	Release uint64
-	// Files are the paths that are replicated while the copy runs.
+	// Files are the paths that are replicated at the copy's start.
 	Files []string
+	// IsNodesOwn means that the node's own supervisor runs the copy, so that its files can be replicated.
+	IsNodesOwn bool
 	// Shards are those of the copy's part, and the zero value if the copy belongs to no part.
 	Shards fsm.ShardList
 	// Spreads means that the program's manager, if it has one, is to have the nodes start its children.
@@ -74,6 +76,7 @@ func (h *Host) startWorker(o *offerer, state *fsm.State, record *fsm.Copy) {
 	c.Standby = record.Standby
 	c.Release = record.Release
 	c.Files = s.replicatedPaths(state)
+	c.IsNodesOwn = !s.isRemote()
 	c.Spreads = !consumer.IsPart() && b.SpreadsManager() && !s.keepsOneCursor
 	c.setShards(consumer.Shards)
 	s.copies = append(s.copies, c)

@@ -24,7 +24,7 @@ var foreignMarks = []string{"pyvenv.cfg", "conda-meta", "CACHEDIR.TAG", "node.lo
 // which the bot keeps state that nothing replicates.
 type folder struct {
 	dir      string
-	skipped  []string               // the replicated paths, and the node's own folders
+	skipped  []string               // the replicated and the declined paths, and the node's own folders
 	files    map[string]fs.FileInfo // the regular files, by relative path
 	complete bool                   // the listing wasn't skipped, and hasn't stopped at maxEntries
 }
@@ -32,7 +32,7 @@ type folder struct {
 // list reads a folder level by level, so that the files near the top are found even if the listing stops at maxEntries.
 // It follows no symbolic links.
 func (s *Survey) list(dir string) *folder {
-	f := &folder{dir: dir, skipped: slices.Clone(s.replicated()), files: make(map[string]fs.FileInfo)}
+	f := &folder{dir: dir, skipped: s.settled(), files: make(map[string]fs.FileInfo)}
 	for _, own := range []string{s.o.DataDir, s.o.BackupDir} {
 		if name, ok := f.relative(resolve(own)); ok && own != "" {
 			f.skipped = append(f.skipped, name)

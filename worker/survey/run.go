@@ -47,10 +47,14 @@ func (r *run) Close(context.Context, bool) {
 
 // runAtHome returns the newest copy that is running in the node's working directory, if there is one.
 func (s *Survey) runAtHome() (newest run, ok bool) {
+	return s.newestRun(func(r *run) bool { return r.release == 0 })
+}
+
+func (s *Survey) newestRun(matches func(*run) bool) (newest run, ok bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, r := range slices.Backward(s.runs) {
-		if r.release == 0 && !r.ended {
+		if matches(r) && !r.ended {
 			return *r, true
 		}
 	}

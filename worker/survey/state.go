@@ -2,6 +2,7 @@ package survey
 
 import (
 	"encoding/json"
+	"io/fs"
 	"maps"
 	"os"
 	"path"
@@ -48,7 +49,9 @@ func (s *Survey) look(now situation, written []string) (found fsm.Folder) {
 		found.StateFiles = f.stateFiles(slices.Concat(s.proven.add(f, sure), likely))
 		s.logNew(f.dir, found.StateFiles)
 	}
-	found.StateFiles = append(found.StateFiles, s.ofReleases(now.release, written)...)
+	written = s.stateAmong(slices.Concat(written, filesAt(s.o.Home, s.awaited())))
+	s.written = slices.Compact(slices.Sorted(slices.Values(slices.Concat(found.StateFiles, written))))
+	found.StateFiles = append(found.StateFiles, s.withNewFolders(now.release, written)...)
 	if now.release != 0 && s.hasOwnDotEnv() {
 		found.StateFiles = append(found.StateFiles, fsm.DotEnv)
 	}
@@ -61,21 +64,42 @@ func (s *Survey) look(now situation, written []string) (found fsm.Folder) {
 // that file, but a node without it would run the bot without its settings, often with no error.
 func (s *Survey) hasOwnDotEnv() bool {
 	_, err := os.Stat(filepath.Join(s.o.Home, fsm.DotEnv))
-	return err == nil && !fileset.Covers(s.replicated(), fsm.DotEnv)
+	return err == nil && !fileset.Covers(s.settled(), fsm.DotEnv)
 }
 
-// ofReleases returns the state files among those that the bot has written while it ran in releases. If such a file
-// is in a folder that the current release doesn't have, it returns that folder, since the bot will write more there.
-func (s *Survey) ofReleases(current uint64, written []string) (names []string) {
-	replicated := s.replicated()
+// filesAt returns the regular files at and below some paths of a folder, up to maxEntries. A path may be a link.
+func filesAt(dir string, paths []string) (names []string) {
+	for _, top := range paths {
+		_ = fs.WalkDir(os.DirFS(dir), top, func(name string, e fs.DirEntry, err error) error { // it returns no error
+			if len(names) >= maxEntries {
+				return fs.SkipAll
+			}
+			if err == nil && e.Type().IsRegular() {
+				names = append(names, name)
+			}
+			return nil
+		})
+	}
+	return names
+}
+
+// stateAmong returns the state files among some that the bot has written.
+func (s *Survey) stateAmong(written []string) (names []string) {
+	settled := s.settled()
 	for _, name := range written {
 		name = withoutJournalSuffix(name)
-		if isUnreplicatedState(name, replicated) {
+		if isUnreplicatedState(name, settled) {
 			names = append(names, name)
 		}
 	}
 	slices.Sort(names)
 	s.logNew(resolve(s.o.Home), names)
+	return names
+}
+
+// withNewFolders replaces each of the names that is in a folder which the current release doesn't have by that folder,
+// since the bot will write more there.
+func (s *Survey) withNewFolders(current uint64, names []string) []string {
 	if len(names) == 0 || current == 0 {
 		return names
 	}
@@ -146,7 +170,7 @@ func (s *Survey) logNew(dir string, files []string) {
 	for _, name := range files[:min(len(files), fsm.MaxStateFiles)] {
 		if full := filepath.Join(dir, name); !s.logged[full] && len(s.logged) < maxLogged {
 			s.logged[full] = true
-			s.o.Logger.Info("the bot has written a file that isn't replicated, which only this node has",
+			s.o.Logger.Info("the bot has written a file outside of the replicated paths",
 				zap.String("code", "state_file_found"), zap.String("path", full))
 		}
 	}

@@ -9,6 +9,7 @@ package survey
 import (
 	"context"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -44,14 +45,16 @@ type Options struct {
 	Logger             *zap.Logger
 }
 
-// Survey looks at the worker's folder from time to time. Only one goroutine may call IsDue, Look and Report.
+// Survey looks at the worker's folder from time to time. Calls of IsDue, Look, Report and Replicable
+// must take turns.
 type Survey struct {
 	o Options
 
 	when  schedule
 	found fsm.Folder // by the last look
 
-	looking sync.Mutex // is held during a look, and guards the next three fields
+	looking sync.Mutex // is held during a look, and guards the next four fields
+	written []string   // the state files of the last look, in order, and each by its own name
 	hashes  hashes
 	proven  proven
 	logged  map[string]bool // the state files that were logged, by full path
@@ -74,10 +77,10 @@ func (s *Survey) SeenWriting() []string {
 	return s.proven.files
 }
 
-// IsDue reports whether it is time for a Look.
-func (s *Survey) IsDue() bool {
-	now, _ := s.view()
-	return now.known && s.when.due(now, time.Now())
+// IsDue reports whether it is time for a Look. It always is at the end of a program.
+func (s *Survey) IsDue(atAnEnd bool) bool {
+	now := s.view()
+	return now.known && (s.when.due(now, time.Now()) || atAnEnd)
 }
 
 // Look looks at the folder, after IsDue has said so. written are the files that the bot has written in releases on this
@@ -89,18 +92,40 @@ func (s *Survey) Look(written []string) {
 
 // Report proposes what the last look has found, and whether the disk is full, unless the replicated state has that.
 func (s *Survey) Report(ctx context.Context) {
-	now, recorded := s.view()
-	if !now.known || s.when.next.IsZero() {
+	if now := s.view(); !now.known || now.settled != s.when.seen.settled || s.when.next.IsZero() {
 		return
 	}
-	if s.found.Code != recorded.Code || !slices.Equal(s.found.StateFiles, recorded.StateFiles) {
-		s.propose(ctx, &fsm.ReportFolder{Bot: s.o.Settings.Bot, Node: s.o.Cluster.Self(), Folder: s.found})
+	isNews := false
+	self := s.o.Cluster.Self()
+	s.o.Cluster.View(func(state *fsm.State) { isNews = state.LacksReport(s.o.Settings.Bot, self, &s.found) })
+	if isNews {
+		s.propose(ctx, &fsm.ReportFolder{Bot: s.o.Settings.Bot, Node: self, Folder: s.found})
 	}
 	s.checkDisk(ctx)
 }
 
-// replicated returns the paths whose files the cluster replicates.
-func (s *Survey) replicated() []string { return worker.ReplicatedPaths(s.o.Cluster, &s.o.Settings) }
+// settled returns the paths whose files the cluster replicates, and those that an operator doesn't want replicated.
+func (s *Survey) settled() []string {
+	return slices.Concat(worker.ReplicatedPaths(s.o.Cluster, &s.o.Settings), s.unnamed().Declined)
+}
+
+// awaited returns the state files for which the cluster keeps the worker on this node. They count until they are gone
+// or settled, also if the running copy hasn't written them.
+func (s *Survey) awaited() []string {
+	if u := s.unnamed(); u.Node == s.o.Cluster.Self().ID {
+		return u.Local
+	}
+	return nil
+}
+
+func (s *Survey) unnamed() (u fsm.Unnamed) {
+	s.o.Cluster.View(func(state *fsm.State) {
+		if b := state.Bot(s.o.Settings.Bot); b != nil {
+			u = b.Files.Unnamed
+		}
+	})
+	return u
+}
 
 // situation is what the replicated state says of the worker. Any change of it is a reason to look at the folder.
 type situation struct {
@@ -108,11 +133,12 @@ type situation struct {
 	release   uint64 // the number of the current release; 0 without one
 	version   uint64 // counts the restarts that were asked for
 	active    uint64 // the ID of the active copy
+	settled   string // the result of Survey.settled, as one text
 	stateFile string // a state file that the add-on in one of this node's copies of the release has reported
 }
 
-// view returns the worker's situation, and the findings that the replicated state has from this node.
-func (s *Survey) view() (now situation, recorded fsm.Folder) {
+// view returns the worker's situation.
+func (s *Survey) view() (now situation) {
 	self := s.o.Cluster.Self()
 	s.o.Cluster.View(func(state *fsm.State) {
 		b := state.Bot(s.o.Settings.Bot)
@@ -123,7 +149,6 @@ func (s *Survey) view() (now situation, recorded fsm.Folder) {
 		c, _ := b.WholeWorker()
 		active, _ := c.Active()
 		now = situation{known: known, release: b.Releases.Current, version: c.Version, active: active.ID}
-		recorded = n.Folder
 		for _, cp := range c.Copies {
 			own := cp.Node == self && cp.Supervisor == n.Supervisor
 			if own && cp.Release == now.release && now.stateFile == "" {
@@ -131,7 +156,8 @@ func (s *Survey) view() (now situation, recorded fsm.Folder) {
 			}
 		}
 	})
-	return now, recorded
+	now.settled = strings.Join(s.settled(), "\x00")
+	return now
 }
 
 // propose reports whether a command has been applied. After a failure, the next Report tries again.

@@ -210,7 +210,7 @@ func TestOnlyChangesAreReported(t *testing.T) {
 			before := node.View(func(*fsm.State) {})
 			for range time.Minute / Interval {
 				time.Sleep(Interval)
-				if s.IsDue() {
+				if s.IsDue(false) {
 					s.Look(nil)
 				}
 				s.Report(t.Context())

@@ -49,6 +49,11 @@ func Uncovered(roots, paths []string) []string {
 	return slices.DeleteFunc(slices.Clone(paths), func(name string) bool { return Covers(roots, name) })
 }
 
+// Overlaps reports whether one of the roots covers a path, or is below it.
+func Overlaps(roots []string, name string) bool {
+	return Covers(roots, name) || slices.ContainsFunc(roots, func(root string) bool { return Within(root, name) })
+}
+
 // HasWildcard reports whether a path has a character that is far likelier to be meant as a pattern than as a name.
 func HasWildcard(name string) bool { return strings.ContainsAny(name, "*?") }
 
