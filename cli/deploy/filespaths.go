@@ -77,8 +77,9 @@ func (a fileCommands) remove() *cobra.Command {
 	c := &cobra.Command{
 		Use: "remove PATH...", Short: "Stop replicating files or folders, and restart the worker",
 		Long: "Stop replicating each PATH, and drop the cluster's copy of its files. The nodes' disks keep theirs. " +
-			"A PATH inside a replicated folder is left out of it, until `botnode files add` names it. " +
-			"A node that has any other PATH in --files adds it again at its next start. " +
+			"PATH may be inside a replicated folder, or be a file that the status names. " +
+			"It stays out until `botnode files add` names it. " +
+			"A node that has PATH itself in --files adds it again at its next start. " +
 			"Exits with 5 if the worker doesn't get ready again. Needs the admin right.",
 		Example: "  botnode files remove downloads data/bot.log",
 	}

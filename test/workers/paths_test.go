@@ -80,8 +80,8 @@ func TestAFileThatTheBotCreatesFollowsIt(t *testing.T) {
 	p.launch(lost)
 	p.deploy("two")
 
-	p.answers("!append notes/1.json new", "new")
+	p.answers("!append notes.json new", "new")
 	p.end(syscall.SIGTERM, p.host())
-	p.answers("!read notes/1.json", "new")
+	p.answers("!read notes.json", "new")
 	p.answers("!read warns.json", "123")
 }
