@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/admin/api"
-	"github.com/botnode/botnode/internal/testkit/wait"
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
 
@@ -118,10 +117,11 @@ func TestDeployedBotHasRealFiles(t *testing.T) {
 	p.answers("!read welcome.png", "w")
 	p.answers("!read giveaways.json", "seed+1")
 	host := p.host()
-	wait.Until(t, "the status names all three", func() bool {
-		return p.says("botnode files add backup giveaways.json welcome.png", "status") == nil
+	p.awaitWorker("all three are replicated", func(w api.Worker) bool {
+		return slices.Equal(w.Files.Paths, []string{"backup", "config.js", "data", "giveaways.json", "welcome.png"})
 	})
 
+	p.OK(host, "files", "remove", "giveaways.json", "--yes")
 	p.write("giveaways.json", "other")
 	p.fails("three", exitRefused, "giveaways.json")
 	p.serves("two")
@@ -135,6 +135,7 @@ func TestDeployedBotHasRealFiles(t *testing.T) {
 	p.awaitWorker("no listener would run again", func(w api.Worker) bool { return w.Unfinished == 0 })
 	p.kill(host)
 	p.answers("!read data/scores.json", "ab")
+	p.answers("!read welcome.png", "wx")
 	p.launch(host)
 	p.moveTo(host)
 	p.answers("!read welcome.png", "wx")
