@@ -74,27 +74,27 @@ func (w *Worker) usesSeveralNodes() bool {
 
 // localFilesAfter returns what a node's report makes of Unnamed.Local. counts is false if the report says nothing of
 // that list, since the node's files are those of an earlier run.
-func (s *State) localFilesAfter(b *Bot, node NodeRef, folder *Folder) (paths []string, counts bool) {
+func (s *State) localFilesAfter(b *Bot, c *ReportFolder) (paths []string, counts bool) {
 	f := &b.Files
-	if !s.hasRules(rulesFoundFiles) || (f.Unnamed.Node != node.ID && !b.runsAt(node)) {
+	if !s.hasRules(rulesFoundFiles) || (f.Unnamed.Node != c.Node.ID && !b.runsAt(c.Node)) {
 		return nil, false
 	}
-	if b.usesSeveralNodes() {
+	if c.IsShared || b.usesSeveralNodes() {
 		return nil, true
 	}
-	return fileset.Uncovered(slices.Concat(f.InForce, f.Unnamed.Declined), folder.WrittenFiles()), true
+	return fileset.Uncovered(slices.Concat(f.InForce, f.Unnamed.Declined), c.WrittenFiles()), true
 }
 
-// LacksReport reports whether a ReportFolder with these values would change something.
-func (s *State) LacksReport(bot string, node NodeRef, folder *Folder) bool {
-	b := s.bots[bot]
+// LacksReport reports whether a ReportFolder would change something.
+func (s *State) LacksReport(c *ReportFolder) bool {
+	b := s.bots[c.Bot]
 	if b == nil {
 		return false
 	}
-	n, _ := b.WorkerNode(node)
-	local, counts := s.localFilesAfter(b, node, folder)
+	n, _ := b.WorkerNode(c.Node)
+	local, counts := s.localFilesAfter(b, c)
 	changesLocal := counts && !slices.Equal(local, b.Files.Unnamed.Local)
-	return changesLocal || folder.Code != n.Code || !slices.Equal(folder.StateFiles, n.StateFiles)
+	return changesLocal || c.Code != n.Code || !slices.Equal(c.StateFiles, n.StateFiles)
 }
 
 // MayFindPaths reports whether a node may begin to replicate the state files that it has reported. It may not for a

@@ -279,7 +279,8 @@ func (g *gen) files(b *Bot, cp Copy) Command {
 		&ExecInRelease{exec, g.near(b.Releases.Current)},
 		&BeginMigration{exec},
 		&EndExec{exec, "failure"[:g.n("failure", 0, 1)]},
-		&ReportFolder{b.Name, cp.Node, Folder{"code", []string{"data", "found"}[:g.n("state files", 1, 2)]}},
+		&ReportFolder{b.Name, cp.Node, Folder{"code", []string{"data", "found"}[:g.n("state files", 1, 2)]}, false},
+		&ReportFolder{b.Name, cp.Node, Folder{"code", dataPaths}, true},
 		&ChangeFoundPaths{b.Name, cp.Node, g.near(b.Files.Rev), []string{"found"}, nil},
 		&ChangeFoundPaths{b.Name, cp.Node, g.near(b.Files.Rev), nil, b.Files.Unnamed.Found},
 	})

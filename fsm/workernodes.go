@@ -188,6 +188,9 @@ type ReportFolder struct {
 	Bot  string
 	Node NodeRef
 	Folder
+	// IsShared means that another node has the same working directory, and so the same state files. It is false under
+	// rules before rulesFoundFiles.
+	IsShared bool
 }
 
 // Kind implements Command.
@@ -197,6 +200,10 @@ func (c *ReportFolder) wire(x codec) {
 	x.string(&c.Bot)
 	x.ref(&c.Node)
 	c.Folder.wire(x)
+	if x.hasMore(c.IsShared) {
+		x.bool(&c.IsShared)
+		x.require(c.IsShared, "the report of a folder ends with an empty field")
+	}
 }
 
 func (c *ReportFolder) apply(s *State) Result {
@@ -207,7 +214,7 @@ func (c *ReportFolder) apply(s *State) Result {
 		}
 		n.Folder = Folder{shorten(c.Code), slices.Clip(c.StateFiles[:min(len(c.StateFiles), MaxStateFiles)])}
 		b.workerNodes[c.Node.ID] = n
-		if local, counts := s.localFilesAfter(b, c.Node, &n.Folder); counts {
+		if local, counts := s.localFilesAfter(b, &ReportFolder{c.Bot, c.Node, n.Folder, c.IsShared}); counts {
 			b.Files.Unnamed.keepOn(c.Node.ID, local)
 		}
 		return Result{}

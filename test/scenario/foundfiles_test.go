@@ -165,6 +165,27 @@ func TestAFileThatTheOwnerHasRemovedStaysOut(t *testing.T) {
 	})
 }
 
+// Such nodes have the same files, so the cluster's older copy must never replace them.
+func TestNodesInOneFolderReplicateNothing(t *testing.T) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
+		b := newWritingBot(t)
+		b.Term("joe")
+		b.Nodes["joe"].Home = b.Nodes["robert"].Home
+		b.Restart("joe")
+		b.write("robert", "warns.json", "[1]")
+		b.awaitWorker("the status names the file", func(*api.Worker) bool {
+			return b.Problem("mike", "worker_state_files").Code != ""
+		})
+		b.waitForSupervisors("joe")
+		b.Term("robert")
+		b.awaitNode("joe")
+		if files := b.Bot().Worker.Files; files != nil {
+			t.Errorf("%+v", files)
+		}
+	})
+}
+
 func TestAnOwnBackupNeedsNoFlag(t *testing.T) {
 	t.Parallel()
 	simtest.Run(t, func(t *testing.T) {

@@ -190,4 +190,7 @@ func (f *Folder) Locate(at *worker.Place) bool { return f.acceptsDeploys() && f.
 func (f *Folder) Commit(ctx context.Context) error { return f.replication.Commit(ctx) }
 
 // Close stops the replication, and gives up the folder. No call of Open may be running, or follow.
-func (f *Folder) Close() error { return errors.Join(f.replication.Close(), f.unlock()) }
+func (f *Folder) Close() error {
+	f.survey.Close()
+	return errors.Join(f.replication.Close(), f.unlock())
+}

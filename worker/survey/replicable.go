@@ -24,7 +24,7 @@ func (s *Survey) Replicable() []string {
 		}
 	})
 	r, runs := s.newestRun(func(*run) bool { return true })
-	if !allowed || !runs {
+	if !allowed || !runs || s.isShared {
 		return nil
 	}
 	s.looking.Lock()

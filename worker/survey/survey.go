@@ -8,6 +8,7 @@ package survey
 
 import (
 	"context"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -52,6 +53,9 @@ type Survey struct {
 
 	when  schedule
 	found fsm.Folder // by the last look
+	home  *os.File   // is open, so that other nodes see that this one has the folder; nil if it can't be opened
+	// isShared means that another node has had the same working directory. It stays true, since that node may return.
+	isShared bool
 
 	looking sync.Mutex // is held during a look, and guards the next four fields
 	written []string   // the state files of the last look, in order, and each by its own name
@@ -67,8 +71,17 @@ type Survey struct {
 func New(o Options) *Survey {
 	s := &Survey{o: o, logged: make(map[string]bool)}
 	s.proven.load(o.DataDir)
+	s.home, _ = os.Open(resolve(o.Home)) // the worker's start reports the error
+	s.noteOtherNodes()
 	return s
 }
+
+// Close releases the working directory.
+func (s *Survey) Close() {
+	_ = s.home.Close() // it was only read
+}
+
+func (s *Survey) noteOtherNodes() { s.isShared = s.isShared || (s.home != nil && hasOtherNode(s.home)) }
 
 // SeenWriting returns the files in the node's working directory that the bot has surely written while it ran there.
 func (s *Survey) SeenWriting() []string {
@@ -86,6 +99,7 @@ func (s *Survey) IsDue(atAnEnd bool) bool {
 // Look looks at the folder, after IsDue has said so. written are the files that the bot has written in releases on this
 // node. The time that it took to find those counts as part of the look.
 func (s *Survey) Look(written []string) {
+	s.noteOtherNodes()
 	s.found = s.look(s.when.seen, written)
 	s.when.looked(time.Since(s.when.asked))
 }
@@ -96,10 +110,13 @@ func (s *Survey) Report(ctx context.Context) {
 		return
 	}
 	isNews := false
-	self := s.o.Cluster.Self()
-	s.o.Cluster.View(func(state *fsm.State) { isNews = state.LacksReport(s.o.Settings.Bot, self, &s.found) })
+	report := &fsm.ReportFolder{Bot: s.o.Settings.Bot, Node: s.o.Cluster.Self(), Folder: s.found}
+	s.o.Cluster.View(func(state *fsm.State) {
+		report.IsShared = s.isShared && state.Allows(fsm.KindChangeFoundPaths)
+		isNews = state.LacksReport(report)
+	})
 	if isNews {
-		s.propose(ctx, &fsm.ReportFolder{Bot: s.o.Settings.Bot, Node: self, Folder: s.found})
+		s.propose(ctx, report)
 	}
 	s.checkDisk(ctx)
 }
