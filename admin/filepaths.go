@@ -54,12 +54,9 @@ func (r fileRoutes) changePaths(change func(*fsm.Bot, *fsm.ChangePaths, []string
 		if err != nil {
 			return err
 		}
-		q.state.View(func(s *fsm.State) {
-			if !s.Allows(fsm.KindChangeFoundPaths) { // a node of the version before couldn't read them
-				cmd.Named = nil
-				cmd.Declined = nil
-			}
-		})
+		if err := q.fitToRules(&cmd); err != nil {
+			return err
+		}
 		ctx, cancel := q.command()
 		defer cancel()
 		if _, err = q.state.Command(ctx, &cmd); err == nil {
@@ -69,6 +66,24 @@ func (r fileRoutes) changePaths(change func(*fsm.Bot, *fsm.ChangePaths, []string
 		}
 		return q.done(err)
 	}
+}
+
+// fitToRules takes the fields out of a command that a node of the version before couldn't read.
+func (q *request) fitToRules(cmd *fsm.ChangePaths) error {
+	isAllowed := false
+	q.state.View(func(s *fsm.State) { isAllowed = s.Allows(fsm.KindChangeFoundPaths) })
+	if isAllowed {
+		return nil
+	}
+	for _, path := range cmd.Declined {
+		if !fileset.Overlaps(cmd.Old, path) {
+			return errs.WithHint(fmt.Errorf("%w: the replicated path %q", errs.ErrNotFound, path),
+				"a path that isn't replicated can be left out once the upgrade of all nodes is final")
+		}
+	}
+	cmd.Named = nil
+	cmd.Declined = nil
+	return nil
 }
 
 func (q *request) bodyPaths() ([]string, error) {
