@@ -2,6 +2,7 @@ package integration
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"io"
 	"net"
@@ -106,11 +107,11 @@ func (m *sharedMachine) withSocketsOf(uid int, open func()) {
 
 // get returns the status that an account gets for a URL, or 0.
 func (m *sharedMachine) get(uid int, url string) int {
-	dial := func(network, addr string) (c net.Conn, err error) {
+	dial := func(_ context.Context, network, addr string) (c net.Conn, err error) {
 		m.withSocketsOf(uid, func() { c, err = net.Dial(network, addr) })
 		return c, err
 	}
-	res, err := (&http.Client{Transport: &http.Transport{Dial: dial, DisableKeepAlives: true}}).Get(url)
+	res, err := (&http.Client{Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}).Get(url)
 	if err != nil {
 		return 0
 	}

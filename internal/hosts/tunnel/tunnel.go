@@ -36,7 +36,7 @@ type Tunnel struct {
 	transport *http.Transport
 	dial      func(context.Context, ssh.Host, string) net.Conn
 	check     func(context.Context, Node, <-chan struct{}) error // checkAccount, or a test's
-	life      context.Context //nolint:containedctx // connections outlive the requests that have opened them
+	life      context.Context                                    //nolint:containedctx // connections outlive the requests that have opened them
 	close     context.CancelFunc
 
 	mu    sync.Mutex // guards nodes
