@@ -280,15 +280,15 @@ func TestRepeatedRunSendsTheSame(t *testing.T) {
 		const callback, message = toCallback + "?with_response=true", "/channels/1/messages"
 		e := c.gets("run INTERACTION_CREATE")
 		c.wantAnswer(e, "POST", callback, `{"type":4}`, "200")
-		c.wantAnswer(e, "POST", message, `{"nonce":"random"}`, "200")
+		c.wantAnswer(e, "POST", message, `{"nonce":"bn-_random"}`, "200")
 		c.wantAnswer(e, "DELETE", message+"/8", "", "200")
 		c.wantAnswer(e, "DELETE", message+"/8", "", "404")
 		c = c.crash()
 		e = c.gets("active", "run INTERACTION_CREATE")
 		c.wantAnswer(e, "POST", callback, `{"type":4}`, `"resource":{"message":{"id":"77"},"type":4}`)
 		c.wantAnswer(e, "POST", callback, `{"type":4}`, "40060")
-		c.wantAnswer(e, "POST", message, `{"nonce":"another"}`, "200")
-		c.wantAnswer(e, "POST", message, `{"nonce":"a third"}`, "200")
+		c.wantAnswer(e, "POST", message, `{"nonce":"bn-_another"}`, "200")
+		c.wantAnswer(e, "POST", message, `{"nonce":"bn-_a third"}`, "200")
 		c.wantAnswer(e, "DELETE", message+"/8", "", "204")
 		if n := b.api.nonces; n[0] != n[1] || n[1] == n[2] {
 			t.Errorf("nonces: %q", n)

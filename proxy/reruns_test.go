@@ -97,9 +97,9 @@ func TestRerunFindsAnswersByOrder(t *testing.T) {
 
 func TestRandomNoncesDoNotDouble(t *testing.T) {
 	for name, nonces := range map[string][2]string{
-		"discord.py": {"17446744073709551615", "912345678901234567"},
-		"discord.js": {"1454800000000004096", "1454800004194308096"},
-		"the bot's":  {"k3j2h1", "z9y8x7"},
+		"marked by the add-on": {"bn-_17446744073709551615", "bn-_912345678901234567"},
+		"not marked":           {"1454800000000004096", "1454800004194308096"},
+		"the bot's":            {"k3j2h1", "z9y8x7"},
 	} {
 		onReruns(t, name, func(r *rerunBed, interrupt func()) {
 			r.sendEnforced("x", nonces[0])
@@ -110,9 +110,19 @@ func TestRandomNoncesDoNotDouble(t *testing.T) {
 	}
 }
 
+// A bot may know the event of its own message by the nonce.
+func TestOwnNonceStaysIfItIsNotEnforced(t *testing.T) {
+	onRerunBed(t, fsm.KnownRules, func(r *rerunBed) {
+		r.send("POST", toChannel, `{"content":"x","nonce":"mine"}`)
+		if got := r.chat.posts[0].Nonce; got != "mine" {
+			r.t.Errorf("Discord has got the nonce %q", got)
+		}
+	})
+}
+
 func TestOwnNonceMakesOneMessage(t *testing.T) {
 	const id = farID + 1
-	for _, nonce := range []string{"welcome-7", "42", "507f1f77bcf86cd799439011", fmt.Sprint(id)} {
+	for _, nonce := range []string{"welcome-7", "42", "507f1f77bcf86cd799439011", "1454800000000004096", fmt.Sprint(id)} {
 		onReruns(t, nonce, func(r *rerunBed, interrupt func()) {
 			r.command(id - farID)
 			r.running = r.program.gets("run INTERACTION_CREATE")

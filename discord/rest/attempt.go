@@ -17,7 +17,6 @@ type Attempt struct {
 	held              heldAnswers
 	replaceNonces     bool
 	byContent         bool
-	data              []byte
 	requests          Sequence // numbers the requests that are made outside of steps
 
 	mu      sync.Mutex    // guards all below
@@ -42,12 +41,8 @@ type AttemptOptions struct {
 	// message a random one.
 	ReplaceNonces bool
 	// ByContent names requests by what they contain, and not only by their order, so that a remembered answer never
-	// serves a different request. A nonce that the program itself enforces then keeps its effect, and any other nonce
-	// is replaced.
+	// serves a different request. A nonce that the program itself has chosen then stays.
 	ByContent bool
-	// Data is the event's JSON. A nonce that occurs in it is taken for the program's own choice, and not for a random
-	// one.
-	Data []byte
 }
 
 // NewAttempt returns the attempt of one run. A second run of the same handler
@@ -55,7 +50,7 @@ type AttemptOptions struct {
 func NewAttempt(o AttemptOptions) *Attempt {
 	return &Attempt{
 		bot: o.Bot, sid: o.SID, seq: o.Seq, event: o.Event, handler: o.Handler, gate: o.Gate, waits: o.Waits,
-		replaceNonces: o.ReplaceNonces, byContent: o.ByContent, data: o.Data,
+		replaceNonces: o.ReplaceNonces, byContent: o.ByContent,
 	}
 }
 

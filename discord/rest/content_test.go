@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"strconv"
 	"strings"
 	"testing"
 )
@@ -70,15 +69,4 @@ func FuzzContent(f *testing.F) {
 			t.Error("a message doesn't show itself")
 		}
 	})
-}
-
-func TestRecentForgetsTheOldest(t *testing.T) {
-	t.Parallel()
-	var r recent[bool]
-	for i := range 2*minRecent + 1 {
-		r.update(strconv.Itoa(i), func(v *bool) { *v = true })
-	}
-	if r.get("0") || !r.get(strconv.Itoa(minRecent)) {
-		t.Error("it keeps the wrong keys")
-	}
 }

@@ -1,27 +1,17 @@
 package rest
 
 import (
-	"bytes"
-	"cmp"
 	"strconv"
 	"strings"
 	"unicode/utf8"
-
-	"github.com/tidwall/gjson"
 )
 
 // A worker, which is a bot in discord.js or discord.py, wasn't written to run an event twice: its second run may skip
 // or reorder requests. So its requests are named by their content, and not only by their order. The name finds the
 // answer that an earlier run has got, and is also a message's nonce. docs/design/answers.md explains the scheme.
 
-const (
-	// maxNonce is Discord's limit on the length of a nonce, in characters.
-	maxNonce = 25
-	// minRandomNonce is the lowest number that is taken for a library's random nonce. discord.js's nonces are
-	// snowflakes, which are all above this number. discord.py's are 64 random bits, and only five in a million are
-	// below it.
-	minRandomNonce = 1e14
-)
+// maxNonce is Discord's limit on the length of a nonce, in characters.
+const maxNonce = 25
 
 // identifyByContent gives the call its name, and a message its nonce, for an attempt with AttemptOptions.ByContent.
 func (c *call) identifyByContent() error {
@@ -108,44 +98,23 @@ func texts(message []byte) map[string]bool {
 	return found
 }
 
-// enforceNonce gives a message the call's name as its nonce, unless the program enforces a nonce of its own.
+// enforceNonce gives a message the call's name as its nonce, unless the program has chosen a nonce itself.
 func (c *call) enforceNonce(body content) error {
-	nonce := c.name
-	own := enforcedNonce(body)
 	// recall has renamed the call if an earlier run's message was deleted. Discord would then refuse the program's own
 	// nonce, which the deleted message had.
 	wasDeleted := c.name != c.firstName
-	if own != "" && !wasDeleted {
-		if c.name == "" || !c.mayBeRandom(own) {
-			nonce = own
-		}
-		// A nonce that looks random may still be the program's choice, and come again in a later request. Discord must
-		// then get the same replacement as the first time, so that it recognizes the repeat.
-		nonce = c.t.sentAs.update(own, func(first *string) { *first = cmp.Or(*first, nonce) })
-	}
-	if nonce == own {
-		c.safe = c.safe || body.get("enforce_nonce").Bool()
+	if c.name == "" || (hasOwnNonce(body) && !wasDeleted) {
+		c.safe = c.safe || (body.get("nonce").String() != "" && body.get("enforce_nonce").Bool())
 		return nil
 	}
-	safe, err := SetNonce(c.out, nonce)
+	safe, err := SetNonce(c.out, c.name)
 	c.safe = c.safe || safe
-	c.discordDedupes = safe && nonce == c.name
+	c.discordDedupes = safe
 	return err
 }
 
-// enforcedNonce returns the nonce that a program or its library enforces, or "".
-func enforcedNonce(body content) string {
+// hasOwnNonce reports whether a message has a valid nonce that neither the node nor a library has made up.
+func hasOwnNonce(body content) bool {
 	nonce := body.get("nonce").String()
-	valid := body.get("enforce_nonce").Type == gjson.True && utf8.RuneCountInString(nonce) <= maxNonce
-	if !valid || strings.HasPrefix(nonce, randomPrefix) {
-		return ""
-	}
-	return nonce
-}
-
-// mayBeRandom reports whether a nonce looks like the random ones that libraries make: a large number that doesn't occur
-// in the event.
-func (c *call) mayBeRandom(nonce string) bool {
-	n, err := strconv.ParseUint(nonce, 10, 64)
-	return err == nil && n >= minRandomNonce && !bytes.Contains(c.attempt.data, []byte(nonce))
+	return nonce != "" && utf8.RuneCountInString(nonce) <= maxNonce && !strings.HasPrefix(nonce, randomPrefix)
 }

@@ -38,7 +38,8 @@ func Nonce(p NonceParts) string {
 	return base64.RawURLEncoding.EncodeToString(h.Sum(nil)[:18])
 }
 
-// randomPrefix tells a result of RandomNonce from a nonce that a program has chosen.
+// randomPrefix tells a result of RandomNonce from a nonce that a program has chosen. The add-ons put it before the
+// nonces that a library makes up.
 const randomPrefix = "bn-_"
 
 // RandomNonce returns a nonce of 24 characters for a message that has none.

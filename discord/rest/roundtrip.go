@@ -44,7 +44,6 @@ type RoundTripper struct {
 
 	underway InProgress      // requests that create something, by name
 	steps    InProgress      // calls of Step, by name
-	sentAs   recent[string]  // for each nonce that a worker has enforced, the nonce that Discord got in its place
 	open     context.Context //nolint:containedctx // it ends with Close
 	cancel   context.CancelFunc
 }

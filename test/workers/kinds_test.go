@@ -67,7 +67,7 @@ var botKinds = []kind{
 	{name: "bet", stops: killFirst, harm: bet, counts: "charges"},
 	{name: "form", stops: killFirst, harm: fillForm, counts: "wrong fields", long: true},
 	{name: "rows", stops: killFirst, harm: sendRows, counts: wrongRows, long: true},
-	{name: "nonce", stops: deployFirst, harm: greetTwice, counts: "messages", long: true},
+	{name: "nonce", stops: slices.Concat(crashes, planned), harm: greetTwice, counts: "messages", long: true},
 	{name: "exit", stops: exits, harm: interrupt, counts: "charges"},
 	{name: "error", stops: []string{"!fail"}, harm: restartAndCount, counts: "charges", long: true},
 	{name: "slow", stops: deployFirst, harm: interrupt, counts: "charges", long: true},
@@ -267,7 +267,14 @@ func sendRows(x *botRun) (wrong int) {
 func greetTwice(x *botRun) int {
 	x.write("!greet")
 	x.await("greeted", 1)
-	x.restart()
+	if x.how == byNodeLoss && x.node != nil {
+		x.crash()
+		x.await("ready", 2)
+		x.ping("second")
+	} else {
+		x.how = strings.Replace(x.how, byNodeLoss, byKill, 1)
+		x.restart()
+	}
 	before := len(x.records("greeted"))
 	x.write("!greet")
 	x.await("greeted", before+1)

@@ -76,7 +76,7 @@ func (c *Copy) attemptFor(e *protocol.Event, gate func() error) *rest.Attempt {
 	if c.attempts[e.Pos] == nil {
 		c.attempts[e.Pos] = rest.NewAttempt(rest.AttemptOptions{
 			Bot: ref.Bot, SID: e.Stream(), Seq: uint64(e.S), Handler: fsm.HandlerOf(ref.Consumer),
-			Event: e.Pos, Gate: gate, ReplaceNonces: true, ByContent: c.matchesByContent(), Data: e.Raw,
+			Event: e.Pos, Gate: gate, ReplaceNonces: true, ByContent: c.matchesByContent(),
 		})
 	}
 	return c.attempts[e.Pos]

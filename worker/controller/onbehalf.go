@@ -49,7 +49,7 @@ func (c *Copy) attemptOnBehalf(ctx context.Context, header string) (attempt *res
 		if c.foreign[run].Attempt == nil {
 			// The name has the part, since several parts may make the same request for one event.
 			c.foreign[run] = foreignAttempt{guild: e.Guild, Attempt: rest.NewAttempt(rest.AttemptOptions{
-				Bot: c.ref.Bot, SID: e.Stream(), Seq: uint64(e.S), Event: pos, Data: e.Raw,
+				Bot: c.ref.Bot, SID: e.Stream(), Seq: uint64(e.S), Event: pos,
 				Handler: fsm.ConsumerHandler + c.ref.Consumer + " eval", Gate: (&copyTransport{copy: c}).checkMayWrite,
 				ReplaceNonces: true, ByContent: byContent,
 			})}

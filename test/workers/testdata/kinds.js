@@ -100,7 +100,7 @@ const commands = {
     record('sent');
   },
   async greet(m) {
-    await m.channel.send({ content: 'welcome', nonce: 'welcome-1', enforceNonce: true });
+    await m.channel.send({ content: 'welcome', nonce: '1454800000000004096', enforceNonce: true });
     record('greeted');
   },
 };
@@ -126,4 +126,10 @@ if (process.argv[2] !== 'setup' || KIND === 'setup-with-listeners') {
 if (KIND === 'port') http.createServer().on('error', () => record('no-port')).listen(8080, '127.0.0.1');
 if (KIND === 'saves-in-handler') process.on('SIGINT', () => process.exit(save()));
 if (KIND === 'saves-at-exit') process.on('exit', save).on('SIGINT', () => process.exit());
+if (KIND === 'saves-after-goodbye') {
+  process.on('SIGINT', async () => {
+    await client.channels.cache.find((channel) => channel.type === 0).send('goodbye');
+    process.exit(save());
+  });
+}
 held('start').then(() => client.login(DISCORD_TOKEN));

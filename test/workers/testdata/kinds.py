@@ -124,12 +124,15 @@ class Commands(commands.Cog):
     @commands.command()
     async def greet(self, ctx):
         route = discord.http.Route("POST", f"/channels/{ctx.channel.id}/messages")
-        await bot.http.request(route, json={"content": "welcome", "nonce": "welcome-1", "enforce_nonce": True})
+        message = {"content": "welcome", "nonce": "1454800000000004096", "enforce_nonce": True}
+        await bot.http.request(route, json=message)
         record("greeted")
 
 
 class Saver(commands.Cog):
     async def cog_unload(self):
+        if KIND == "saves-after-goodbye":
+            await bot.guilds[0].text_channels[0].send("goodbye")
         save()
 
 
@@ -146,7 +149,7 @@ async def setup_hook():
         await bot.add_cog(Commands())
         bot.add_listener(shop.on_message)
         bot.tree.add_command(shop.pay)
-    if KIND == "saves-in-handler":
+    if KIND in ("saves-in-handler", "saves-after-goodbye"):
         await bot.add_cog(Saver())
     if KIND == "port":
         try:

@@ -79,6 +79,24 @@ function hookManager({ ShardingManager }, open) {
 }
 
 /**
+ * Marks the nonces that discord.js makes up with its option enforceNonce. A rerun would have other ones, so the node
+ * replaces them. It keeps all others.
+ * @param {any} library
+ */
+function markNonces({ MessagePayload }) {
+  const resolveBody = MessagePayload?.prototype.resolveBody;
+  if (!resolveBody) return;
+  /** @this {any} */
+  MessagePayload.prototype.resolveBody = function () {
+    const wasResolved = Boolean(this.body);
+    const result = resolveBody.call(this);
+    const isMadeUp = !wasResolved && this.body?.nonce && this.options.nonce === undefined;
+    if (isMadeUp) this.body.nonce = `bn-_${this.body.nonce}`;
+    return result;
+  };
+}
+
+/**
  * Returns warnings of what may go wrong with this version of discord.js.
  * @param {any} library
  * @param {string} name the library's name and version
@@ -121,6 +139,7 @@ function hookLibrary(library, file) {
   hookManager(library, open);
   Object.assign(globalThis, { botnode: { eventKey } });
   if (lacks || isExec) return;
+  markNonces(library);
   hookListeners(library);
   hookBroadcasts(library.ShardClientUtil?.prototype, false);
   hookEval(library);

@@ -46,6 +46,16 @@ test(`the bot's requests go to the node with the key, and others don't`, async (
   assert.equal(node.identifies[0].token, KEY);
 });
 
+test('only a nonce that the library has made up is marked', async (t) => {
+  const node = await FakeNode.run(t, { 'bot.mjs': `${START}
+    const { MessagePayload } = await import('discord.js');
+    client.options.enforceNonce = true;
+    const nonceOf = (options) => MessagePayload.create({ client }, options).resolveBody().resolveBody().body.nonce;
+    console.log(/^bn-_[0-9]{1,21}$/.test(nonceOf('text')), nonceOf({ content: 'text', nonce: '1454800000000004096' }));
+  ` });
+  await node.printed('true 1454800000000004096');
+});
+
 test('the library gives no request up, and repeats a failed one as often as the program has set', async (t) => {
   const node = await FakeNode.run(t, { 'bot.mjs': `${START}
     const impatient = { timeout: 1, retries: 1, globalRequestsPerSecond: 1, rejectOnRateLimit: () => true };

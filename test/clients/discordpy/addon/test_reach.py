@@ -51,6 +51,15 @@ class Reach(unittest.IsolatedAsyncioTestCase):
         if not importlib.util.find_spec(package):
             self.skipTest(f"{package} isn't installed")
 
+    async def test_a_nonce_that_the_library_makes_up_is_marked(self):
+        output, _ = await self.run_program(f"""
+            import {LIBRARY}.abc as abc
+            print(abc.secrets.randbits(64) if hasattr(abc, "secrets") else "none")
+        """)
+        if output == "none\n":
+            self.skipTest("this version makes up no nonces")
+        self.assertRegex(output, r"^bn-_\d{1,20}$")
+
     async def test_http_clients_reach_the_node_without_the_library(self):
         for client in "urllib", "aiohttp", "requests", "httpx":
             with self.subTest(client):

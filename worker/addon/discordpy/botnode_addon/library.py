@@ -9,6 +9,7 @@ from __future__ import annotations
 import functools
 import importlib
 import weakref
+from types import SimpleNamespace
 from typing import Any
 
 from . import background, blocking, caught, names, program, ready, redirect, reruns, schedulers, timers, voice, waits
@@ -80,6 +81,7 @@ def hook(package: Any) -> None:
     can_pause = names.can_pause(package)  # before the hooks hide the library's code
     Sigterm(link)
     reruns.watch(package)
+    _mark_nonces(package)
     Usage(package, link)
     _follow_events(package, link, can_pause)
     _count_failures(package)
@@ -94,6 +96,17 @@ def _hook_for_exec(package: Any) -> None:
     if find(package, "Client.login"):
         around(package.Client, "login")(redirect.login)
     package.Client.before_identify_hook = _identify_at_once
+
+
+def _mark_nonces(package: Any) -> None:
+    """Marks the nonces that discord.py makes up from 2.4 on.
+
+    A rerun would have other ones, so the node replaces them. It keeps all others. The module abc uses secrets for
+    nothing else.
+    """
+    if secrets := find(package, "abc.secrets"):
+        marked = {"randbits": lambda bits: f"bn-_{secrets.randbits(bits)}"}
+        package.abc.secrets = SimpleNamespace(**{**vars(secrets), **marked})
 
 
 def _title(package: Any) -> str:
