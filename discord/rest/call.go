@@ -105,7 +105,11 @@ func (c *call) try(limited int) (*http.Response, again, error) {
 	if err != nil {
 		unsent := isUnsent(err)
 		permit.Done(Answer{Fate: fateWithoutAnswer(unsent)})
-		return nil, c.afterError(unsent), fmt.Errorf("rest: %s: %w", c.route.Key, Redact(err))
+		err = fmt.Errorf("rest: %s: %w", c.route.Key, Redact(err))
+		if !unsent {
+			err = lostError{err}
+		}
+		return nil, c.afterError(unsent), err
 	}
 	res.Request = c.original // c.out has the token, which the caller must not see
 	a := ParseAnswer(res.StatusCode, res.Header)

@@ -89,6 +89,17 @@ func WithoutBotToken(ctx context.Context) context.Context {
 // HungUp reports whether an error says that Discord has closed the connection in place of an answer.
 func HungUp(err error) bool { return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) }
 
+// IsLost reports whether an error says that a request was sent, and that no answer has come.
+func IsLost(err error) bool {
+	_, isLost := errors.AsType[lostError](err)
+	return isLost
+}
+
+// lostError marks an error for IsLost.
+type lostError struct{ error }
+
+func (e lostError) Unwrap() error { return e.error }
+
 // AddNonce puts a nonce and enforce_nonce into the body of a Create Message request, JSON or a form, and
 // makes the body repeatable. It reads the body into memory. The body stays unchanged if it has its own
 // nonce, has enforce_nonce: false, or can't be parsed. safe reports whether the message appears once even

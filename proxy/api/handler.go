@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"runtime"
 	"runtime/debug"
+	"strings"
 	"time"
 
 	"go.uber.org/zap"
@@ -255,9 +256,7 @@ func (h *Handler) send(a *answer, r *http.Request, path apiPath, c client) *apiE
 		HasIdempotencyKey: name != "", Next: trip,
 		RefusalFor: func(err error) controller.Refusal { return h.unanswered(r, p, err).refusal() },
 	})
-	if c.Copy != 0 && rest.HungUp(err) && p.failure() == nil {
-		// A worker's library would repeat the request after a 502, although it may have taken effect. So the library
-		// sees what it would see without botnode.
+	if c.Copy != 0 && p.failure() == nil && mustLookBroken(r, p, err) {
 		panic(http.ErrAbortHandler)
 	}
 	if err != nil {
@@ -280,6 +279,23 @@ func (h *Handler) send(a *answer, r *http.Request, path apiPath, c client) *apiE
 	return a.copy(res)
 }
 
+// mustLookBroken reports whether a worker's request that has failed gets a closed connection in place of a 502. Its
+// library would repeat the request after a 502, although it may have taken effect, and wouldn't do so without botnode.
+func mustLookBroken(r *http.Request, p *payload, err error) bool {
+	if rest.HungUp(err) {
+		return true
+	}
+	repeatsAnyway := strings.Contains(r.UserAgent(), "discord.js") // after a timeout or a reset, but no other break
+	repeatIsHarmless := isRepeatable(r, p) || p.route.Callback()
+	return rest.IsLost(err) && !repeatIsHarmless && !repeatsAnyway
+}
+
+// isRepeatable reports whether a request has the same effect if it is sent twice.
+func isRepeatable(r *http.Request, p *payload) bool {
+	isIdempotent := r.Method != http.MethodPost && r.Method != http.MethodPatch
+	return p.safe || isIdempotent
+}
+
 // tokenRefused reports whether Discord rejects the bot's token itself; some routes answer 401 to every bot.
 func tokenRefused(trip http.RoundTripper) bool {
 	t, ok := trip.(*rest.RoundTripper)
@@ -288,8 +304,7 @@ func tokenRefused(trip http.RoundTripper) bool {
 
 // unanswered returns the client's error for a request that got no answer from Discord.
 func (h *Handler) unanswered(r *http.Request, p *payload, err error) *apiError {
-	isIdempotent := r.Method != http.MethodPost && r.Method != http.MethodPatch
-	repeatable := p.safe || isIdempotent
+	repeatable := isRepeatable(r, p)
 	switch e := p.failure(); {
 	case e != nil:
 		return e

@@ -35,7 +35,6 @@ type requestFailure struct {
 	fault sim.Fault
 	short string // the commands that meet it in the short form
 	only  string // the commands that meet it in the long form; "" for all
-	notPy bool   // discord.py doesn't meet it
 }
 
 var requestFailures = []requestFailure{
@@ -50,8 +49,8 @@ var requestFailures = []requestFailure{
 	{name: "404", fault: sim.Fault{Kind: "rest_error", Status: 404}},
 	{name: "a cut", fault: sim.Fault{Kind: "rest_cut"}},
 	{name: "a cut after the effect", fault: sim.Fault{Kind: "rest_cut", After: true}, short: "follow-up"},
-	// discord.js repeats the request after 15 s. discord.py waits for five minutes.
-	{name: "no answer", fault: sim.Fault{Kind: "rest_hang"}, only: "send role", notPy: true},
+	// discord.js repeats the request after 15 s. failing.py gives it up after 10 s.
+	{name: "no answer", fault: sim.Fault{Kind: "rest_hang"}, only: "send role follow-up"},
 	{name: "ten rate limits", fault: sim.Fault{Kind: "rest_429", Count: 10}, only: "read send"},
 	{name: "a rate limit", fault: sim.Fault{Kind: "rest_429"}},
 	{name: "a shared rate limit", fault: sim.Fault{Kind: "rest_429", Scope: "shared"}},
@@ -120,9 +119,9 @@ func (x *botRun) awaitWithdrawal(firstRequest int) {
 
 // worseThan says how a result under botnode is worse than that of the library alone, or returns "".
 func (r requestResult) worseThan(alone requestResult, fault sim.Fault, k requestKind) string {
-	isCut := fault.Kind == "rest_cut"
-	// Where a repeat does no harm, the node makes one after a cut. No library does.
-	mayRepeat := isCut && k.command != "role" && k.command != "follow-up"
+	isUnanswered := fault.Kind == "rest_cut" || fault.Kind == "rest_hang"
+	// Where a repeat does no harm, a request without an answer is repeated, even if the library alone wouldn't do so.
+	mayRepeat := isUnanswered && k.command != "role" && k.command != "follow-up"
 	hasNonce := k.bucket == "messages.create"
 	switch {
 	case alone.succeeded && !r.succeeded:
@@ -157,7 +156,7 @@ func TestFailedRequestsFareNoWorseThanWithTheLibraryAlone(t *testing.T) {
 		}
 		for _, f := range requestFailures {
 			for _, k := range requestKinds {
-				if !f.meets(k) || (f.notPy && command[0] == discordPy.runtime) {
+				if !f.meets(k) {
 					continue
 				}
 				alone := plain.failRequest(k, f.fault)

@@ -4,6 +4,7 @@ import io
 import os
 from typing import Any
 
+import aiohttp
 import discord
 import yarl
 
@@ -11,6 +12,7 @@ if api := os.environ.get("DISCORD_API"):
     discord.http.Route.BASE = api + "/v10"
     discord.gateway.DiscordWebSocket.DEFAULT_GATEWAY = yarl.URL(api).origin().with_scheme("ws")
 
+aiohttp.client.DEFAULT_TIMEOUT = aiohttp.ClientTimeout(total=10)  # in place of five minutes
 client = discord.Client(intents=discord.Intents(guilds=True))
 # The message that is edited, and reacted to.
 messages: list[discord.Message] = []

@@ -46,7 +46,12 @@ def _aiohttp(send: Any, session: Any, method: str, str_or_url: Any, **options: A
         if change.path:
             target = URL + change.path
             # There is no timeout, since the node holds a request for as long as a rate limit or the election of a
-            # leader takes.
+            # leader takes. The node applies the program's timeout to Discord's answer instead.
+            timeout = options.get("timeout")
+            if not isinstance(timeout, (int, float)):
+                timeout = getattr(timeout if hasattr(timeout, "total") else session._timeout, "total", None)
+            if timeout:
+                change.headers["Botnode-Timeout"] = f"{timeout * 1000:.0f}ms"
             options["timeout"] = _no_timeout()
     if target:
         options.update(proxy=None, proxy_auth=None)
