@@ -126,6 +126,33 @@ func TestCacheAfterANewSession(t *testing.T) {
 	})
 }
 
+// A bot with chunk_guilds_at_startup=False has only the members that it has asked for. One of them loses a role while
+// there is no session.
+func TestRolesAfterANewSessionWithoutChunks(t *testing.T) {
+	inCachingLibraries(t, cachingLibraries[1:2], func(t *testing.T, command []string) {
+		for _, members := range []string{"one", "all"} {
+			t.Run(members, func(t *testing.T) {
+				t.Parallel()
+				const staying = 3
+				data := richData(t)
+				data.before = data.before[:staying]
+				x := newCacheRun(t, data, command, usualIntents)
+				x.setup.env = append(x.setup.env, "ASKS_FOR="+members)
+				x.setup.oneNode = true
+				x.startWorker()
+				x.discord.endSessions(data.after[:staying])
+				x.awaitSessions(usualIntents)
+				x.startControl("restarted")
+				if members == "all" {
+					x.compare("after a new session", "restarted", "restarted")
+				}
+				x.dump()
+				x.wantModeratorsRoles()
+			})
+		}
+	})
+}
+
 // cacheRun is a bot on three nodes, and its controls, on a scripted Discord.
 type cacheRun struct {
 	*cluster

@@ -16,7 +16,10 @@ if cachedump.DISCORD_URL:
     lib.http.Route.base = api  # its name in py-cord
     lib.gateway.DiscordWebSocket.DEFAULT_GATEWAY = yarl.URL(cachedump.DISCORD_URL).with_scheme("ws")
 
-client = lib.Client(intents=lib.Intents._from_value(cachedump.INTENTS))
+# "one" or "all": the members that the bot asks for by itself, in place of the library.
+ASKS_FOR = os.environ.get("ASKS_FOR")
+options = {"chunk_guilds_at_startup": False} if ASKS_FOR else {}
+client = lib.Client(intents=lib.Intents._from_value(cachedump.INTENTS), **options)
 
 
 @client.event
@@ -26,6 +29,10 @@ async def on_connect():
 
 @client.event
 async def on_ready():
+    if ASKS_FOR:
+        guild_id, user_id = map(int, os.environ["FETCH"].split("/"))
+        guild = client.get_guild(guild_id)
+        await (guild.chunk() if ASKS_FOR == "all" else guild.query_members(user_ids=[user_id]))
     cachedump.record_ready()
 
 

@@ -4,6 +4,9 @@ Without botnode, the library forgets its guilds in a new session, and asks for t
 second READY, so the library would keep the members who have left between two sessions. If as many have joined, it
 would also take its list for complete, and never learn of them. And it never replaces a member or a user that it has, so
 those would keep their old roles, timeouts and names.
+
+So a list that the library or the program has asked for is checked. Of any other guild the members are forgotten, as in
+a new session without botnode.
 """
 
 from __future__ import annotations
@@ -11,6 +14,8 @@ from __future__ import annotations
 import asyncio
 from contextvars import Context
 from typing import Any
+
+from .patch import around
 
 # The lists that the library only adds to: the field of a GUILD_CREATE, the guild's attribute, and the key of an object.
 _LISTS = (
@@ -62,9 +67,9 @@ class MemberLists:
         self._checks: dict[int, asyncio.Task[None]] = {}  # the latest of each guild
         # By guild and id: the members that neither the guild's last GUILD_CREATE nor a chunk since has listed.
         self._unlisted: dict[int, dict[int, Any]] = {}
-        has_names = hasattr(state, "_get_create_guild") and hasattr(state, "process_chunk_requests")
-        # A program that has turned the library's requests for members off gets none from here either.
-        if getattr(state, "_chunk_guilds", False) and has_names:
+        self._requested: set[int] = set()  # the guilds of which all members were asked for
+        if all(hasattr(state, name) for name in ("_get_create_guild", "process_chunk_requests", "chunk_guild")):
+            around(state, "chunk_guild")(self._request_list)
             self._get_create_guild = state._get_create_guild
             self._process_chunk_requests = state.process_chunk_requests
             state._get_create_guild = self._receive_guild
@@ -73,8 +78,20 @@ class MemberLists:
     def is_checking(self, guild_id: int) -> bool:
         return guild_id in self._unlisted
 
+    def _request_list(self, chunk_guild: Any, guild: Any, *args: Any, **options: Any) -> Any:
+        """Replaces the library's function that asks for all members of a guild."""
+        self._requested.add(guild.id)
+        return chunk_guild(guild, *args, **options)
+
     def _receive_guild(self, data: Any) -> Any:
         """Replaces the library's function that stores the guild of a GUILD_CREATE."""
+        guild_id = int(data["id"])
+        if not getattr(self._state, "_chunk_guilds", False) and guild_id not in self._requested:
+            if known := self._state._get_guild(guild_id):
+                for member in list(known.members):
+                    if member is not known.me:
+                        known._remove_member(member)
+            return self._get_create_guild(data)
         guild = self._get_create_guild(data)
         # The node marks a guild as large if it lacks some members, so that the library asks for them. The library
         # itself goes only by their number.
