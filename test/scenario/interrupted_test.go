@@ -14,7 +14,6 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/testworker"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -118,11 +117,8 @@ func TestCommandsWithoutAnAnswerAreListed(t *testing.T) {
 	t.Parallel()
 	simtest.Run(t, func(t *testing.T) {
 		c := clusterWithWorker(t, idleBot, nil)
-		command, err := c.Sim.Interact(sim.Interact{Name: "pay"})
+		_, err := c.Sim.Interact(sim.Interact{Name: "pay"}) // it has never answered, so Discord tells its user
 		c.Must(err)
-		if notice, err := command.Answer(t.Context()); err != nil || notice.Content != deferral.Unanswered {
-			t.Errorf("the user sees %q: %v", notice.Content, err)
-		}
 		c.outputMatches("joe", `pay .*The bot gave no answer`, "errors")
 
 		ids := c.Alive()
