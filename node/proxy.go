@@ -50,6 +50,9 @@ func (n *Node) Serving() error {
 // LeadsAlone reports whether this node is its cluster's only voter, which no other node can replace.
 func (n *Node) LeadsAlone() bool { return clusterView{n}.LeadsAlone() }
 
+// MajorityStops reports whether a node that the majority needs has said that it stops, and no majority is back yet.
+func (n *Node) MajorityStops(s *fsm.State) bool { return n.peers.MajorityStops(s) }
+
 // IsLinked reports whether this node has a link to a process of another node.
 func (n *Node) IsLinked(peer fsm.NodeRef) bool { return n.peers.Linked(peer) }
 

@@ -57,6 +57,7 @@ func (n *Node) peerHandlers() map[string]peers.Handler {
 	all[logs.SearchKind] = n.logs.Answer
 	all[tryDiscordKind] = n.answerTryDiscord
 	all[peers.StopKind] = n.peers.AnswerStop
+	all[peers.MajorityStopKind] = n.peers.AnswerMajorityStop
 	maps.Copy(all, n.history.Handlers())
 	maps.Copy(all, n.catalog.Handlers())
 	return all

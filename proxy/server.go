@@ -34,12 +34,13 @@ type Options struct {
 	Local net.Listener
 	// LocalSecret is the key of the supervisor that runs that worker.
 	LocalSecret string
-	// LeadsAlone, IsLinked, CommitFiles and CallNode are passed on in controller.Options.
-	LeadsAlone  func() bool
-	IsLinked    func(fsm.NodeRef) bool
-	CommitFiles func(context.Context) error
-	CallNode    func(ctx context.Context, node string, request []byte) error
-	Backend     Backend
+	// LeadsAlone, IsLinked, MajorityStops, CommitFiles and CallNode are passed on in controller.Options.
+	LeadsAlone    func() bool
+	IsLinked      func(fsm.NodeRef) bool
+	MajorityStops func(*fsm.State) bool
+	CommitFiles   func(context.Context) error
+	CallNode      func(ctx context.Context, node string, request []byte) error
+	Backend       Backend
 	// PublicURL is the address advertised to clients in resume_gateway_url and by Get Gateway, such as
 	// wss://bots.example.org. It is the same for all nodes. If empty, each client is told the address at
 	// which it reached this node.
@@ -135,6 +136,7 @@ func New(o Options) (*Server, error) {
 		Backend: o.Backend, Keys: s.keys, Contact: s.contact, Secret: o.LocalSecret, Warmup: o.times.warmup,
 		CommitFiles: o.CommitFiles, Stories: o.Stories, Errors: o.Errors, Hide: o.Hide, Output: o.Output, Logger: s.log,
 		CallNode: o.CallNode, LeadsAlone: o.LeadsAlone, IsLinked: o.IsLinked, AwaitClient: s.awaitClient,
+		MajorityStops: o.MajorityStops,
 	})
 	s.api = api.New(api.Options{
 		Keys: s.keys, Backend: o.Backend, Workers: s.host, GatewayURL: s.gatewayURL, Metrics: o.Metrics, Logger: s.log,

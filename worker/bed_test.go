@@ -35,10 +35,13 @@ const (
 const family = `sh -c 'sleep 300 & echo $1 $$ $!; wait' child $$ & wait`
 
 // patient are times that no starved machine reaches.
-var patient = times{pause: time.Hour, silent: time.Hour, stale: time.Hour, grace: time.Hour, margin: time.Hour}
+var patient = times{
+	pause: time.Hour, frozen: time.Hour, silent: time.Hour, stale: time.Hour, grace: time.Hour, margin: time.Hour,
+}
 
 func TestMain(m *testing.M) {
 	if addr := os.Getenv(superviseVariable); addr != "" {
+		patient.frozen = time.Second
 		s, err := New(Options{
 			Command: []string{"sh", "-c", `trap "" HUP IO; ` + family}, Nodes: []Node{{Addr: addr}}, Key: supervisorKey,
 			Environment: Environment{Variables: os.Environ()}, Output: func(l Line) { fmt.Println(l.Text) },

@@ -9,7 +9,7 @@ import (
 )
 
 // processAttributes starts a process in a session and a process group of its own.
-func processAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }
+func processAttributes() *syscall.SysProcAttr { return ownSession() }
 
 // killAtExit has a process group killed when the supervisor's process ends, or when disarm is called. It starts a shell
 // that waits for the end of its input, which comes in both cases, and then kills the group. The shell is in a session

@@ -104,6 +104,19 @@ func (p *process) Group() int {
 	return p.program.PID()
 }
 
+// signalIDs returns the ids by which kill(2) reaches the copy's processes, if they are the operating system's.
+func (p *process) signalIDs() []int {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.running {
+		return nil
+	}
+	if program, isReal := p.program.(*commandProgram); isReal {
+		return program.tree.signalIDs()
+	}
+	return nil
+}
+
 // Pause implements Processes.
 func (p *process) Pause() {
 	p.mu.Lock()

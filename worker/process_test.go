@@ -46,22 +46,7 @@ func TestNoProcessOutlivesAKilledSupervisor(t *testing.T) {
 	for _, state := range []string{running, paused} {
 		t.Run(state, func(t *testing.T) {
 			t.Parallel()
-			n := newFakeNode(t)
-			supervisor := exec.CommandContext(t.Context(), os.Args[0])
-			supervisor.Env = append(os.Environ(), superviseVariable+"="+n.addr, "TMPDIR="+t.TempDir())
-			out, err := supervisor.StdoutPipe()
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err := supervisor.Start(); err != nil {
-				t.Fatal(err)
-			}
-			l := n.link()
-			l.start(1)
-			pids, err := bufio.NewReader(out).ReadString('\n')
-			if err != nil {
-				t.Fatal(err)
-			}
+			supervisor, l, pids := startSupervisorProcess(t)
 			l.beat(state == running)
 			become(t, pids, state)
 			kill(t, strconv.Itoa(supervisor.Process.Pid))
@@ -69,6 +54,54 @@ func TestNoProcessOutlivesAKilledSupervisor(t *testing.T) {
 			become(t, pids, dead)
 		})
 	}
+}
+
+// startSupervisorProcess returns a supervisor in a process of its own, its link, and the ids of its copy's processes.
+func startSupervisorProcess(t *testing.T) (*exec.Cmd, *fakeLink, string) {
+	t.Helper()
+	n := newFakeNode(t)
+	supervisor := exec.CommandContext(t.Context(), os.Args[0])
+	supervisor.Env = append(os.Environ(), superviseVariable+"="+n.addr, "TMPDIR="+t.TempDir())
+	out, err := supervisor.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := supervisor.Start(); err != nil {
+		t.Fatal(err)
+	}
+	l := n.link()
+	l.start(1)
+	pids, err := bufio.NewReader(out).ReadString('\n')
+	if err != nil {
+		t.Fatal(err)
+	}
+	return supervisor, l, pids
+}
+
+func TestCopiesArePausedWhileTheSupervisorIsFrozen(t *testing.T) {
+	if _, err := exec.LookPath("bash"); err != nil {
+		t.Skipf("the watchdog needs it: %v", err)
+	}
+	t.Parallel()
+	supervisor, l, pids := startSupervisorProcess(t)
+	signal := func(s syscall.Signal) {
+		if err := supervisor.Process.Signal(s); err != nil {
+			t.Fatal(err)
+		}
+	}
+	l.send(link.Message{Op: link.OpExplain})
+	l.expect(link.OpExplain) // the beats before it may be from before the start
+	l.expect(link.OpBeat)
+	l.expect(link.OpBeat)
+	signal(syscall.SIGSTOP)
+	become(t, pids, paused)
+	signal(syscall.SIGCONT)
+	l.expect(link.OpBeat)
+	assertAre(t, pids, paused)
+	l.keepBeating()
+	become(t, pids, running)
+	signal(syscall.SIGKILL)
+	_ = supervisor.Wait()
 }
 
 // The outer shell ends at once at SIGTERM, as npm may. The program below it holds none of the pipes.

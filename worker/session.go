@@ -33,6 +33,10 @@ type session struct {
 	stale       bool      // the node's last heartbeat said that the node is out of contact with its cluster
 	leadsAlone  bool      // it said that the node is its cluster's only voter
 	pausedSince time.Time // when the copies were paused; zero while they run
+	leftAt      time.Time // when the supervisor first asked to leave
+
+	watchdog      *watchdog       // nil until a copy needs it, and after it has failed
+	watchdogActed <-chan struct{} // the watchdog's channel; nil until a copy needs it
 }
 
 func newSession(l *nodeLink, conn *link.Conn) *session {
@@ -60,6 +64,9 @@ func (x *session) run() {
 	err := x.serve(orders)
 	for _, p := range x.copies {
 		p.kill()
+	}
+	if x.watchdog != nil {
+		x.watchdog.close()
 	}
 	_ = x.conn.Close()
 	for range orders { // waits for the reader
@@ -106,12 +113,16 @@ func (x *session) serve(orders <-chan link.Message) (err error) {
 			err = x.conn.Send(m)
 		case <-beat.C:
 			err = x.beat()
+		case <-x.watchdogActed:
+			x.stale = true // the node's next heartbeat says whether the copies may go on
+			x.pauseOrResume()
 		case <-silence.C:
 			if x.forwarder != nil { // only a remote node can be gone; the node in this process is merely slow
 				err = errSilent
 			}
 		case <-leaving:
 			leaving = nil // a closed channel would be chosen again and again
+			x.leftAt = time.Now()
 			err = x.leave()
 		case <-hurrying:
 			hurrying = nil
@@ -198,6 +209,7 @@ func (x *session) stop(m link.Message) {
 // beat sends a heartbeat to the node, unless the link is to be given up.
 func (x *session) beat() error {
 	x.pauseOrResume()
+	x.feedWatchdog()
 	if x.waitsInVainToLeave() {
 		return errStale
 	}
@@ -205,21 +217,48 @@ func (x *session) beat() error {
 }
 
 // waitsInVainToLeave reports whether a supervisor that is leaving should stop waiting for its node. A node that is out
-// of contact with its cluster can't have the copies replaced.
+// of contact with its cluster can't have the copies replaced. It resumes them if they may save their data all the same.
 func (x *session) waitsInVainToLeave() bool {
-	isLeaving := x.s.leaving.Err() != nil
-	if !isLeaving || x.pausedSince.IsZero() {
+	if x.leftAt.IsZero() || x.pausedSince.IsZero() {
 		return false
 	}
-	return len(x.copies) == 0 || time.Since(x.pausedSince) >= x.s.o.times.stale
+	return len(x.copies) == 0 || min(time.Since(x.pausedSince), time.Since(x.leftAt)) >= x.s.o.times.stale
+}
+
+// isIrreplaceable reports whether no other node can take the copies over. The only voter can't lose its own copies. A
+// remote supervisor may be cut off from it, and be replaced.
+func (x *session) isIrreplaceable() bool { return x.leadsAlone && x.forwarder == nil }
+
+// feedWatchdog names the processes that have to be paused if the supervisor freezes. It starts the watchdog for the
+// first of them.
+func (x *session) feedWatchdog() {
+	var ids []int
+	for _, p := range x.copies {
+		if !x.isIrreplaceable() {
+			ids = append(ids, p.signalIDs()...)
+		}
+	}
+	var err error
+	if x.watchdogActed == nil && len(ids) > 0 {
+		acted := make(chan struct{}, 1)
+		x.watchdogActed = acted
+		x.watchdog, err = startWatchdog(x.s.o.times.frozen, acted)
+	}
+	if x.watchdog != nil {
+		if err = x.watchdog.feed(ids); err != nil {
+			x.watchdog.close()
+			x.watchdog = nil
+		}
+	}
+	if err != nil {
+		x.log.Info("the worker won't be paused if this process freezes: that takes bash or BusyBox", zap.Error(err))
+	}
 }
 
 // pauseOrResume lets the copies run only while the node keeps saying that it is in contact with its cluster. Otherwise
 // the cluster may start the bot on another node, and both would run at once.
 func (x *session) pauseOrResume() {
-	// The only voter can't lose its own copies. A remote supervisor may be cut off from it, and be replaced.
-	isIrreplaceable := x.leadsAlone && x.forwarder == nil
-	pause := x.stale || (!isIrreplaceable && time.Since(x.heardAt) >= x.s.o.times.pause)
+	pause := x.stale || (!x.isIrreplaceable() && time.Since(x.heardAt) >= x.s.o.times.pause)
 	isPaused := !x.pausedSince.IsZero()
 	if pause == isPaused {
 		return

@@ -3,6 +3,7 @@
 package worker
 
 import (
+	"maps"
 	"os"
 	"slices"
 	"sync"
@@ -33,6 +34,13 @@ type strays struct {
 // find returns the strays that are running.
 func (s *strays) find() []proctable.Process {
 	return slices.DeleteFunc(s.wholeCopy(), func(p proctable.Process) bool { return p.Group == s.first })
+}
+
+// lastFound returns the PIDs of the strays that were found last.
+func (s *strays) lastFound() []int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Collect(maps.Keys(s.known))
 }
 
 // wholeCopy returns the copy's running processes, in its group or not.

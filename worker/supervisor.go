@@ -67,6 +67,7 @@ type Node struct {
 // times are the supervisor's waits, which tests change.
 type times struct {
 	pause  time.Duration // how long a node may be silent before its copies are paused
+	frozen time.Duration // how long the supervisor may stand still before its watchdog pauses them; whole seconds
 	silent time.Duration // how long a node in another process may be silent before its link is given up
 	stale  time.Duration // how long a supervisor that leaves still waits for a node whose copies are paused
 	grace  time.Duration // between SIGTERM and SIGKILL
@@ -74,7 +75,7 @@ type times struct {
 }
 
 var usualTimes = times{
-	pause: time.Second, silent: 1800 * time.Millisecond, stale: 3 * time.Second,
+	pause: time.Second, frozen: 2 * time.Second, silent: 1800 * time.Millisecond, stale: 3 * time.Second,
 	grace: 10 * time.Second, margin: 5 * time.Second,
 }
 

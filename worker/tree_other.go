@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io/fs"
 	"os/exec"
+	"syscall"
 )
 
 // supported returns why workers can't run on this system. The rest of this file is never reached: it only lets the
@@ -27,9 +28,12 @@ func (*tree) resume()    {}
 func (*tree) release()   {}
 
 func (*tree) consumption() Consumption { return Consumption{} }
+func (*tree) signalIDs() []int         { return nil }
 func (*tree) countOthers() int         { return 0 }
 
 func (*tree) waitTerminated(context.Context) error { return nil }
 func (*tree) waitKilled(context.Context) error     { return nil }
+
+func ownSession() *syscall.SysProcAttr { return nil }
 
 func owned(fs.FileInfo) bool { return false }

@@ -43,6 +43,9 @@ func catchIgnoredSignals() {
 	}
 }
 
+// ownSession returns the attributes of a process that a terminal's signals don't reach.
+func ownSession() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setsid: true} }
+
 // startTree starts cmd in a session of its own, where a terminal's signals don't reach it, unless that terminal is its
 // standard input.
 func startTree(cmd *exec.Cmd) (*tree, error) {
@@ -91,6 +94,9 @@ func (t *tree) resume() {
 	t.signalGroup(syscall.SIGCONT)
 	t.strays.signal(syscall.SIGCONT)
 }
+
+// signalIDs returns the negated id of the group, and the ids of the strays that were found last.
+func (t *tree) signalIDs() []int { return append(t.strays.lastFound(), -t.group) }
 
 func (t *tree) consumption() Consumption {
 	all := t.strays.sampleCopy()

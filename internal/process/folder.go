@@ -13,6 +13,7 @@ func (p *Process) openFolder(o *worker.Options) (err error) {
 	p.folder, err = folder.New(folder.Options{
 		Cluster: p.node, Files: p.o.Files, PrivatePaths: p.o.PrivatePaths,
 		DataDir: p.o.Node.DataDir, BackupDir: p.o.Node.Backup.Dir, Survey: p.o.Survey,
+		MajorityStops: p.node.MajorityStops,
 	}, o)
 	if err != nil {
 		return err

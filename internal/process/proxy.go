@@ -17,7 +17,7 @@ func (p *Process) openProxy() error {
 		Listener: p.proxyPort.listener, TLS: p.proxyPort.cert != nil, PublicURL: p.o.ProxyURL,
 		Backend: p.node, Stories: p.node.Recorder(), Errors: p.node.ErrorRecorder(), Hide: p.node.Hide,
 		Output: p.node.OutputRecorder(), CallNode: p.node.SendWorkerMessages, Logger: p.node.Logger().Named("proxy"),
-		LeadsAlone: p.node.LeadsAlone, IsLinked: p.node.IsLinked,
+		LeadsAlone: p.node.LeadsAlone, IsLinked: p.node.IsLinked, MajorityStops: p.node.MajorityStops,
 	}
 	if p.meter != nil {
 		p.proxyOptions.Metrics = p.meter

@@ -46,6 +46,27 @@ func (m *Member) StayForWorkers(ctx context.Context) {
 		hasLostQuorum := time.Since(fresh) >= moveTimeout
 		return hasLostQuorum || (!ends && !mayYetEnd)
 	})
+	if runs, _ := m.otherWorkers(); runs && ctx.Err() == nil && m.o.Manager.Fresh() {
+		m.leaveWorkersBehind(ctx)
+	}
+}
+
+// leaveWorkersBehind tells the nodes of the workers that still run that the majority ends. It waits until they have
+// recorded that only they will have the newest files, since a worker may yet be stopped, and save its data.
+func (m *Member) leaveWorkersBehind(ctx context.Context) {
+	m.o.Peers.AnnounceMajorityStop(ctx, m.o.Self)
+	ctx, cancel := context.WithTimeout(ctx, moveTimeout)
+	defer cancel()
+	m.await(ctx, func() bool {
+		isRecorded := true
+		m.o.State.View(func(s *fsm.State) {
+			for _, name := range s.BotNames() {
+				files := &s.Bot(name).Files
+				isRecorded = isRecorded && (len(files.InForce) == 0 || files.Unreplicated != "")
+			}
+		})
+		return isRecorded
+	})
 }
 
 // otherWorkers reports whether any copy of a worker has been started through another node, and whether such a copy is

@@ -39,6 +39,7 @@ type Peers struct {
 	handlers atomic.Pointer[map[string]Handler]    // nil until Serve
 	watched  sync.Map                              // node id -> watched address
 	stopped  sync.Map                              // node id -> incarnation of the last process that announced its end
+	needed   sync.Map                              // process that takes the majority with it -> true
 	refresh  chan struct{}                         // capacity 1: the peers may have changed
 	links    links
 	stopping atomic.Bool // see BeginStop

@@ -14,9 +14,6 @@ import (
 	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
-// frozenFor is how long a frozen node's processes are watched.
-const frozenFor = 20 * time.Second
-
 // jobs is a cluster that runs jobs.js or jobs.py.
 type jobs struct{ *cluster }
 
@@ -86,10 +83,10 @@ type frozenKind struct {
 	end             syscall.Signal // ends the freeze
 }
 
-// A node's process has the supervisor inside it. So if it alone is stopped, nothing pauses the bot's processes.
-func TestJobsOfAFrozenNodeRunUntilItWakesOrEnds(t *testing.T) {
+// A node's process has the supervisor inside it. So if it alone is stopped, only the watchdog can pause the bot.
+func TestJobsOfAFrozenNodeNeverRunTwice(t *testing.T) {
 	if testing.Short() {
-		t.Skip("long form: it watches processes for twenty seconds")
+		t.Skip("long form: package worker tests the watchdog")
 	}
 	t.Parallel()
 	for _, k := range []frozenKind{
@@ -129,7 +126,7 @@ func (j jobs) awaitPlaces(k *frozenKind) (node string, running map[string]int) {
 	return node, running
 }
 
-// freeze stops the process of the worker's node, and later sends it the signal k.end.
+// freeze stops the process of the worker's node, and sends it the signal k.end when its jobs have successors.
 func (j jobs) freeze(k *frozenKind) {
 	node, old := j.awaitPlaces(k)
 	j.Signal(node, syscall.SIGSTOP)
@@ -137,26 +134,22 @@ func (j jobs) freeze(k *frozenKind) {
 	replaced := map[string]time.Time{}
 	for job, pid := range old {
 		replaced[job] = j.awaitSuccessor(job, pid, frozen)
-		wait.Within(j.T, "the old process still runs its job", frozenFor+wait.Patience, func() error {
-			last := j.lastRun(pid).Sub(frozen)
-			return wait.That(last > frozenFor, "%s: last after %v; %v", job, last, ended(pid))
-		})
+		j.awaitSuccessor(job, pid, replaced[job].Add(time.Second))
 	}
 	j.Signal(node, k.end)
-	signalled := time.Now()
-	for job, pid := range old {
+	for _, pid := range old {
 		wait.For(j.T, "the old process has ended", func() error { return ended(pid) })
-		last := j.lastRun(pid).Sub(signalled)
-		j.T.Logf("FIGURE %s: the successor's job began %v after the freeze; the old one last ran %v after the signal",
-			job, replaced[job].Sub(frozen).Round(time.Millisecond), last.Round(time.Millisecond))
-		if last > 2*time.Second {
-			j.T.Errorf("%s: the old process ran its job for %v more", job, last)
-		}
 	}
 	if k.end == syscall.SIGCONT {
 		wait.For(j.T, "the cluster is well", j.well)
 	}
 	for job, pid := range old {
+		last := j.lastRun(pid)
+		j.T.Logf("FIGURE %s: the old job last ran %v after the freeze, and the new one began after %v",
+			job, last.Sub(frozen).Round(time.Millisecond), replaced[job].Sub(frozen).Round(time.Millisecond))
+		if last.After(replaced[job]) {
+			j.T.Errorf("%s: both processes ran the job for %v", job, last.Sub(replaced[job]))
+		}
 		j.wantNoPostAfter(pid, replaced[job])
 	}
 }

@@ -54,6 +54,12 @@ func descendants(pid int) (all []int) {
 	return all
 }
 
+// isWatchdog reports whether a process is the shell that pauses a frozen node's worker.
+func isWatchdog(pid int) bool {
+	line, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid)) // it is empty if the process has ended
+	return strings.Contains(string(line), "kill -s STOP")
+}
+
 // worker is a process of the active copy.
 type worker struct {
 	pid  int
@@ -72,7 +78,7 @@ func (c *cluster) active() (w worker) {
 		}
 		calls, parent := c.calls.read(), cmp.Or(c.supervisor, n.Proc)
 		for _, pid := range slices.Backward(descendants(parent.PID())) {
-			if len(calls) == 0 || calls[len(calls)-1].pid == pid {
+			if len(calls) == 0 && !isWatchdog(pid) || len(calls) > 0 && calls[len(calls)-1].pid == pid {
 				w = worker{pid, n.ID}
 				return nil
 			}

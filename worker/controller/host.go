@@ -55,8 +55,9 @@ type Options struct {
 	Contact func() error
 	// LeadsAlone, unless it is nil, reports whether the node is its cluster's only voter.
 	LeadsAlone func() bool
-	// IsLinked is passed on in protocol.Host.
-	IsLinked func(fsm.NodeRef) bool
+	// IsLinked and MajorityStops are passed on in protocol.Host.
+	IsLinked      func(fsm.NodeRef) bool
+	MajorityStops func(*fsm.State) bool
 	// Secret authenticates the supervisor that runs in the node's own process. It is "" if there is no such supervisor.
 	Secret string
 	// CommitFiles returns when the files that the node's own worker has written so far are committed. It is nil if the
@@ -123,7 +124,7 @@ func New(o Options) *Host {
 		o: o, wake: newSignal(), timeZero: lastBeat,
 		protocol: &protocol.Host{
 			Self: o.Backend.Self(), Warmup: o.Warmup, Rand: rand.Uint64, KeepsOutput: o.Output != nil,
-			IsLinked: o.IsLinked,
+			IsLinked: o.IsLinked, MajorityStops: o.MajorityStops,
 		},
 		lineages: map[fsm.ConsumerRef]*lineage{},
 		copies:   map[uint64]*Copy{},

@@ -60,6 +60,9 @@ func (t *copyTransport) sendWhenFresh(req *http.Request) (*http.Response, error)
 		if err := t.awaitMayWrite(ctx); err != nil {
 			return nil, err
 		}
+		if t.copy.endsWithoutCluster() {
+			req = req.WithContext(rest.Ungated(ctx))
+		}
 		// The bot's transport checks again, since the request may wait there for a rate limit.
 		res, err := t.next.RoundTrip(req)
 		canSendAgain := req.GetBody != nil || req.Body == http.NoBody
@@ -77,6 +80,11 @@ func (t *copyTransport) sendWhenFresh(req *http.Request) (*http.Response, error)
 			req.Body, _ = req.GetBody() // can't fail: the body is in memory
 		}
 	}
+}
+
+func (c *Copy) endsWithoutCluster() (ends bool) {
+	c.host.locked(func() { ends = c.worker.EndsWithoutCluster() })
+	return ends
 }
 
 // awaitMayWrite waits until the node is fresh. It then returns nil if the copy may write, and else the reason why it

@@ -152,6 +152,9 @@ func (f *folder) serve(ctx context.Context) {
 			more = f.step(ctx, 0)
 		case <-tick.C:
 			f.mirror()
+			if f.majorityStops() {
+				f.watcher.markAll() // so that replicate is called, even if the worker writes nothing
+			}
 			more = f.step(ctx, f.watcher.count())
 		case <-ctx.Done():
 			f.err = errors.New("the node is stopping, and commits the worker's files no more")

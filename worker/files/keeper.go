@@ -48,6 +48,8 @@ type Options struct {
 	// Private are the locations that ParsePaths keeps from being replicated.
 	Private []string
 	Logger  *zap.Logger
+	// MajorityStops, unless it is nil, reports whether the nodes that the majority needs have said that they stop.
+	MajorityStops func(*fsm.State) bool
 
 	leftOut []string // in a folder's copy: the paths inside Paths that aren't replicated
 

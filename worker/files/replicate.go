@@ -21,6 +21,9 @@ func (f *folder) replicate(ctx context.Context) error {
 	if f.claim.isLost() {
 		return errClaimLost
 	}
+	if f.majorityStops() {
+		return f.giveUp(ctx, errMajorityStops)
+	}
 	resuming := f.claim.files.Unreplicated != ""
 	c := f.newCut(f.claim.files.Set)
 	err := c.take(ctx)

@@ -19,6 +19,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/worker"
 	"github.com/botnode/botnode/worker/botfiles"
@@ -37,6 +38,8 @@ const surveyTimeout = 5 * time.Second
 // Options configure a Folder.
 type Options struct {
 	Cluster files.Cluster
+	// MajorityStops is passed on in files.Options.
+	MajorityStops func(*fsm.State) bool
 	// Files are the paths of the node's --files. The cluster may name others at any time.
 	Files files.Paths
 	// PrivatePaths are the node's own files and folders, which must not be replicated; "" is ignored.
@@ -92,7 +95,7 @@ func New(o Options, w *worker.Options) (f *Folder, err error) {
 	})
 	f.replication = files.New(files.Options{
 		Cluster: o.Cluster, Bot: w.Settings.Bot, Home: w.Dir, Paths: o.Files, Private: o.PrivatePaths,
-		Logger: w.Logger.With(zap.String("bot", w.Settings.Bot)),
+		Logger: w.Logger.With(zap.String("bot", w.Settings.Bot)), MajorityStops: o.MajorityStops,
 	})
 	f.survey = survey.New(survey.Options{
 		Cluster: o.Cluster, Settings: w.Settings, Home: w.Dir, DataDir: o.DataDir, BackupDir: o.BackupDir,

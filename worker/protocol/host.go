@@ -43,6 +43,8 @@ type Host struct {
 	Rand func() uint64
 	// IsLinked, unless it is nil, reports whether the node has a link to a process of another node.
 	IsLinked func(fsm.NodeRef) bool
+	// MajorityStops, unless it is nil, reports whether the nodes that the majority needs have said that they stop.
+	MajorityStops func(*fsm.State) bool
 
 	at      Moment // of the current or last Step
 	next    Time   // when the next Step is due

@@ -36,6 +36,8 @@ type leave struct {
 	// at retryAt.
 	committed leaveScope
 	retryAt   Time
+	// lacksCluster means that the copies are ended without the cluster: see leavesWithoutCluster. It stays set.
+	lacksCluster bool
 	// done means that the supervisor has no copy or offer left, and toldDone that it has been sent link.OpLeft.
 	done     bool
 	toldDone bool
@@ -78,10 +80,50 @@ func (s *Supervisor) stepLeave() {
 	if len(s.copies) > 0 || hasOffer {
 		return
 	}
+	s.finishLeave()
+}
+
+// finishLeave tells a supervisor that has asked to leave that it may, once.
+func (s *Supervisor) finishLeave() {
+	l := &s.leave
 	l.done = true
 	if l.requests > 0 && !l.toldDone {
 		l.toldDone = true
 		s.send(link.Message{Op: link.OpLeft})
+	}
+}
+
+// leavesWithoutCluster reports whether the supervisor has to leave after the majority of the nodes was shut down. No
+// successor can have started then, so the programs may save their data. At a node that is merely cut off they stay
+// paused, and are killed, since they might overwrite a successor's data.
+func (s *Supervisor) leavesWithoutCluster(state *fsm.State) bool {
+	h := s.host
+	if s.leave.isWanted() && !h.at.Contact && h.MajorityStops != nil && h.MajorityStops(state) {
+		s.leave.lacksCluster = true
+	}
+	return s.leave.lacksCluster
+}
+
+// stepLeaveWithoutCluster signals the copies as a plain supervisor would, and lets them run until they have ended.
+// Their ends are recorded when the cluster is back, like those of a lost node.
+func (s *Supervisor) stepLeaveWithoutCluster() {
+	haveEnded := true
+	for _, c := range s.copies {
+		if c.isChild() || c.life.processes.haveEnded() {
+			continue
+		}
+		haveEnded = false
+		c.life.tellToStop()
+	}
+	for _, c := range s.copies {
+		c.life.releaseSIGTERMs()
+	}
+	if s.host.due(s.beats.nextAt) {
+		s.beats.nextAt = nextPeriod(s.host.at.Now, beatEvery)
+		s.send(link.Message{Op: link.OpBeat, Fresh: true})
+	}
+	if haveEnded {
+		s.finishLeave()
 	}
 }
 

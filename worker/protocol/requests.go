@@ -64,7 +64,7 @@ func (c *WorkerCopy) Admit(pos uint64) (*Event, error) {
 //
 // A copy that stops as planned may still send requests that belong to no event, such as a goodbye message.
 func (c *WorkerCopy) Gate(at Moment, state *fsm.State, e *Event, standbyMaySend bool) error {
-	if !c.supervisor.isFresh(at) {
+	if !c.supervisor.isFresh(at) && !c.EndsWithoutCluster() {
 		return ErrNotFresh
 	}
 	me, listed := consumerOf(state, c.Ref).Copy(c.ID)
@@ -78,6 +78,10 @@ func (c *WorkerCopy) Gate(at Moment, state *fsm.State, e *Event, standbyMaySend 
 	}
 	return nil
 }
+
+// EndsWithoutCluster reports whether the copy is stopped after the majority of the nodes was. Its last requests can't
+// wait for the cluster, and needn't.
+func (c *WorkerCopy) EndsWithoutCluster() bool { return c.supervisor.leave.lacksCluster }
 
 // Refuse records that a request of the event has failed because its copy stops, and returns the error for that request.
 // The event then stays unfinished, whatever the add-on reports.

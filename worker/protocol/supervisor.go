@@ -113,6 +113,10 @@ func (s *Supervisor) step(state *fsm.State) {
 		return
 	}
 	s.followSettings(state)
+	if s.leavesWithoutCluster(state) {
+		s.stepLeaveWithoutCluster()
+		return
+	}
 	s.sendBeat(state)
 	s.removeGhosts(state)
 	s.noteReruns(state)

@@ -200,13 +200,21 @@ func (l *lifecycle) endProcesses() {
 		l.copy.family.endChild()
 		return
 	}
-	if l.processes.haveEnded() || l.processes.toldToStop {
+	if l.processes.haveEnded() {
 		return
 	}
 	// mustNotSave means that the program has only outdated data, and is killed so that it can't save that data.
 	actsOnSIGTERM := l.processes.gotSIGTERM && !l.mustNotSave()
 	isEndingByItself := actsOnSIGTERM || l.shutdown.cause == causeDisconnected || l.login.isLoggedOut()
 	if isEndingByItself && !l.host.due(l.shutdown.since+ownExitWait) {
+		return
+	}
+	l.tellToStop()
+}
+
+// tellToStop has the supervisor signal the copy's processes, unless it was told so already.
+func (l *lifecycle) tellToStop() {
+	if l.processes.toldToStop {
 		return
 	}
 	l.processes.toldToStop = true
