@@ -156,7 +156,7 @@ func workerGuards() []guard {
 		{
 			name: "workers/fence", protects: "A copy's requests wait while its node is cut off.",
 			file: "worker/protocol/requests.go",
-			cut:  "if !c.supervisor.isFresh(at) {",
+			cut:  "if !c.supervisor.isFresh(at) && !c.EndsWithoutCluster() {",
 			with: "if c.supervisor == nil {",
 			pkg:  "proxy",
 			test: "TestCutOffCopyDoesNothing",
@@ -180,8 +180,8 @@ func workerGuards() []guard {
 		{
 			name: "workers/own-nonce", protects: "A bot's own nonce makes one message of two events.",
 			file: "discord/rest/match_content.go",
-			cut:  "cmp.Or(*first, nonce)",
-			with: "cmp.Or(nonce, *first)",
+			cut:  "hasOwnNonce(body) && !wasDeleted",
+			with: "false && !wasDeleted",
 			pkg:  "proxy",
 			test: "TestOwnNonceMakesOneMessage",
 		},
