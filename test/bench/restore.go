@@ -22,7 +22,8 @@ func (g *goals) restore(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("the last release: %w", err)
 	}
-	now, err := timeRestore(ctx, stockBinary, "--no-save") // nor does the last release, without --backup-dir
+	// Without --backup-dir, the last release saves no present state either.
+	now, err := timeRestore(ctx, stockBinary, "--no-save")
 	if err != nil {
 		return err
 	}
@@ -59,7 +60,8 @@ func timeRestore(ctx context.Context, bin string, flags ...string) (spent, error
 	cpuBefore := c.cpu() + cpuOfEndedChildren()
 	begun := time.Now()
 	// With --hold no new session sends the guilds again meanwhile.
-	if _, err := c.command(ctx, append([]string{"backup", "restore", "--yes", "--hold", file}, flags...)...); err != nil {
+	words := append([]string{"backup", "restore", "--yes", "--hold", file}, flags...)
+	if _, err := c.command(ctx, words...); err != nil {
 		return spent{}, err
 	}
 	used := spent{took: time.Since(begun), cpu: c.cpu() + cpuOfEndedChildren() - cpuBefore}
