@@ -115,7 +115,7 @@ move() {
 	shift
 	cd /root/mybot
 	botnode setup owner@10.0.0.1 --yes --from owner@10.0.0.1:/srv/old --node-env BOTNODE_DISCORD_API=$api \
-		-- node bot.js > /root/said 2>&1 || code=$?
+		--leave volumes/without-botnode -- node bot.js > /root/said 2>&1 || code=$?
 	cat /root/said
 	[ $code = "$want" ]
 	for text; do grep -F -- "$text" /root/said; done
@@ -123,7 +123,7 @@ move() {
 }
 
 installs_beside_it() {
-	move 1 'Now stop the old bot' 'volumes/state' 'old-db-1 stays behind, with old_db'
+	move 1 'Now stop the old bot' './volumes/state' 'old-db-1 stays behind, with old_db'
 	counts 8
 }
 
