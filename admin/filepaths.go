@@ -71,7 +71,7 @@ func (r fileRoutes) changePaths(change func(*fsm.Bot, *fsm.ChangePaths, []string
 // fitToRules takes the fields out of a command that a node of the version before couldn't read.
 func (q *request) fitToRules(cmd *fsm.ChangePaths) error {
 	isAllowed := false
-	q.state.View(func(s *fsm.State) { isAllowed = s.Allows(fsm.KindChangeFoundPaths) })
+	q.state.View(func(s *fsm.State) { isAllowed = s.Allows(new(fsm.ChangeFoundPaths)) })
 	if isAllowed {
 		return nil
 	}

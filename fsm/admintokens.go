@@ -103,9 +103,6 @@ type PutAdminToken struct {
 	Token AdminToken
 }
 
-// Kind implements Command.
-func (*PutAdminToken) Kind() Kind { return KindPutAdminToken }
-
 func (c *PutAdminToken) wire(x codec) {
 	x.uint(&c.Rev)
 	c.Token.wire(x)
@@ -149,9 +146,6 @@ type DropAdminToken struct {
 	Name string
 	Hash [32]byte
 }
-
-// Kind implements Command.
-func (*DropAdminToken) Kind() Kind { return KindDropAdminToken }
 
 func (c *DropAdminToken) wire(x codec) {
 	x.string(&c.Name)

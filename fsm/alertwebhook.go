@@ -40,9 +40,6 @@ type SetAlertWebhook struct {
 	URL string
 }
 
-// Kind implements Command.
-func (*SetAlertWebhook) Kind() Kind { return KindSetAlertWebhook }
-
 func (c *SetAlertWebhook) wire(x codec) {
 	x.string(&c.Bot)
 	x.uint(&c.Rev)

@@ -37,8 +37,8 @@ func TestRules9StoreNoRestartKeys(t *testing.T) {
 	config := `{"worker_max_memory":500000000,"worker_restart_at":"@daily"}`
 	(&Configure{Bot: testBot, Config: []byte(config)}).apply(s)
 	got := s.Bot(testBot).Config
-	if got.WorkerMaxMemory != 0 || got.WorkerRestartAt != "" || s.Allows(KindSetHeartbeat) ||
-		s.Allows(KindRestartBySetting) {
+	if got.WorkerMaxMemory != 0 || got.WorkerRestartAt != "" || s.Allows(new(SetHeartbeat)) ||
+		s.Allows(new(RestartBySetting)) {
 		t.Errorf("%+v", got)
 	}
 }
@@ -50,7 +50,7 @@ func TestRules9StoreNoSettings(t *testing.T) {
 	if res := (&Configure{Bot: testBot, Config: []byte(config)}).apply(s); res.Code != OK {
 		t.Fatal(res)
 	}
-	if got := s.Bot(testBot).Config; got.WorkerSettings != nil || got.AlertErrorText != nil || s.Allows(KindSetAlertWebhook) {
+	if got := s.Bot(testBot).Config; got.WorkerSettings != nil || got.AlertErrorText != nil || s.Allows(new(SetAlertWebhook)) {
 		t.Errorf("%+v", got)
 	}
 }

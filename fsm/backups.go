@@ -69,9 +69,6 @@ func (s *State) BackupFacts() BackupFacts { return s.backups }
 // Guard: none. A repeat, and the note of an older backup, change nothing.
 type NoteBackup struct{ BackupMark }
 
-// Kind implements Command.
-func (*NoteBackup) Kind() Kind { return KindNoteBackup }
-
 func (c *NoteBackup) apply(s *State) Result {
 	s.backups = s.backups.Noting(c.BackupMark)
 	return Result{}

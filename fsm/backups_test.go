@@ -32,7 +32,7 @@ func TestRules9StoreNothingOfBackups(t *testing.T) {
 	s.Rules = 9
 	b.wantCode(Refused, &Erase{N: 1, Subject: Subject{User: 7}, At: 25})
 	b.must(&Rollback{Bot: testBot, Rev: b.bot().Releases.Rev, Release: 1})
-	if s.Allows(KindNoteBackup) || s.anyRolledBack() || s.backups != (BackupFacts{}) {
+	if s.Allows(new(NoteBackup)) || s.anyRolledBack() || s.backups != (BackupFacts{}) {
 		t.Errorf("%+v, %+v", s.backups, b.bot().Releases)
 	}
 }

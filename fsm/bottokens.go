@@ -61,9 +61,6 @@ type SetBotToken struct {
 	Box   []byte
 }
 
-// Kind implements Command.
-func (*SetBotToken) Kind() Kind { return KindSetBotToken }
-
 func (c *SetBotToken) wire(x codec) {
 	x.string(&c.Bot)
 	x.uint(&c.Rev)

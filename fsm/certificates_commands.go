@@ -20,9 +20,6 @@ type InitCA struct {
 	NotAfter  int64 // expiry of the founder's certificate, Unix seconds
 }
 
-// Kind implements Command.
-func (*InitCA) Kind() Kind { return KindInitCA }
-
 func (c *InitCA) wire(x codec) {
 	x.string(&c.Node)
 	c.Authority.wire(x)
@@ -53,9 +50,6 @@ type PutJoinToken struct {
 	Token JoinToken
 	Now   int64 // by the proposer's clock, Unix milliseconds
 }
-
-// Kind implements Command.
-func (*PutJoinToken) Kind() Kind { return KindPutJoinToken }
 
 func (c *PutJoinToken) wire(x codec) {
 	x.uint(&c.Rev)
@@ -91,9 +85,6 @@ func (c *PutJoinToken) apply(s *State) Result {
 // DropJoinToken revokes a join token. Nodes that were admitted with it stay.
 type DropJoinToken struct{ ID string }
 
-// Kind implements Command.
-func (*DropJoinToken) Kind() Kind { return KindDropJoinToken }
-
 func (c *DropJoinToken) wire(x codec) { x.string(&c.ID) }
 
 func (c *DropJoinToken) apply(s *State) Result {
@@ -120,9 +111,6 @@ type Enrol struct {
 	NotAfter  int64  // Unix seconds
 	Now       int64  // by the signer's clock, Unix milliseconds
 }
-
-// Kind implements Command.
-func (*Enrol) Kind() Kind { return KindEnrol }
 
 func (c *Enrol) wire(x codec) {
 	x.string(&c.Token)
@@ -175,9 +163,6 @@ type ReportKeys struct {
 	NotAfter  int64 // Unix seconds
 }
 
-// Kind implements Command.
-func (*ReportKeys) Kind() Kind { return KindReportKeys }
-
 func (c *ReportKeys) wire(x codec) {
 	x.string(&c.Node)
 	x.uint(&c.Enrolment)
@@ -215,9 +200,6 @@ type Rotate struct {
 	Authority Authority
 	Secret    SealedSecret
 }
-
-// Kind implements Command.
-func (*Rotate) Kind() Kind { return KindRotate }
 
 func (c *Rotate) wire(x codec) {
 	x.uint(&c.Rev)

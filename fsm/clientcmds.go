@@ -26,9 +26,6 @@ type OpenClient struct {
 	Gaps    uint64 // Bot.OpenMark as the proposer saw it
 }
 
-// Kind implements Command.
-func (*OpenClient) Kind() Kind { return KindOpenClient }
-
 func (c *OpenClient) wire(x codec) {
 	x.string(&c.Bot)
 	c.Session.wire(x)
@@ -94,9 +91,6 @@ type AttachClient struct {
 	Until  int64
 }
 
-// Kind implements Command.
-func (*AttachClient) Kind() Kind { return KindAttachClient }
-
 func (c *AttachClient) wire(x codec) {
 	x.string(&c.Bot)
 	x.string(&c.SID)
@@ -145,9 +139,6 @@ type TouchClient struct {
 	Until   int64
 }
 
-// Kind implements Command.
-func (*TouchClient) Kind() Kind { return KindTouchClient }
-
 func (c *TouchClient) wire(x codec) {
 	x.string(&c.Bot)
 	x.string(&c.SID)
@@ -188,9 +179,6 @@ type CloseClient struct {
 	Attach uint64
 }
 
-// Kind implements Command.
-func (*CloseClient) Kind() Kind { return KindCloseClient }
-
 func (c *CloseClient) wire(x codec) {
 	x.string(&c.Bot)
 	x.string(&c.SID)
@@ -217,9 +205,6 @@ type ExpireClients struct {
 	Bot string
 	Now int64 // Unix milliseconds
 }
-
-// Kind implements Command.
-func (*ExpireClients) Kind() Kind { return KindExpireClients }
 
 func (c *ExpireClients) wire(x codec) {
 	x.string(&c.Bot)

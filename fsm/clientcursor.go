@@ -51,9 +51,6 @@ type BeginClient struct {
 	Pos    uint64
 }
 
-// Kind implements Command.
-func (*BeginClient) Kind() Kind { return KindBeginClient }
-
 func (c *BeginClient) wire(x codec) {
 	x.string(&c.Bot)
 	x.string(&c.SID)

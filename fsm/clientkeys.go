@@ -82,9 +82,6 @@ type PutClientKey struct {
 	Key ClientKey
 }
 
-// Kind implements Command.
-func (*PutClientKey) Kind() Kind { return KindPutClientKey }
-
 func (c *PutClientKey) wire(x codec) {
 	x.string(&c.Bot)
 	c.Key.wire(x)
@@ -158,9 +155,6 @@ type DropClientKey struct {
 	Name string
 	Hash [32]byte
 }
-
-// Kind implements Command.
-func (*DropClientKey) Kind() Kind { return KindDropClientKey }
 
 func (c *DropClientKey) wire(x codec) {
 	x.string(&c.Bot)

@@ -187,9 +187,6 @@ type Configure struct {
 	Config []byte // JSON of a Config; validated before it is proposed
 }
 
-// Kind implements Command.
-func (*Configure) Kind() Kind { return KindConfigure }
-
 func (c *Configure) wire(x codec) {
 	x.string(&c.Bot)
 	x.uint(&c.Rev)
@@ -263,9 +260,6 @@ type Layout struct {
 	From, To uint32 // the first and the last shard that this cluster runs
 }
 
-// Kind implements Command.
-func (*Layout) Kind() Kind { return KindLayout }
-
 func (c *Layout) wire(x codec) {
 	x.string(&c.Bot)
 	x.uint(&c.Total)
@@ -331,9 +325,6 @@ type Interests struct {
 	Rev  uint64
 	List []Interest
 }
-
-// Kind implements Command.
-func (*Interests) Kind() Kind { return KindInterests }
 
 func (c *Interests) wire(x codec) {
 	x.string(&c.Bot)

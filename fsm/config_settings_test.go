@@ -24,9 +24,9 @@ func TestEveryFieldOfTheConfigurationHasARow(t *testing.T) {
 }
 
 func TestSecretSettingsHaveTheRulesOfTheirCommands(t *testing.T) {
-	for key, kind := range map[string]Kind{"alert_webhook": KindSetAlertWebhook, "heartbeat_url": KindSetHeartbeat} {
-		if row, _ := setting.Find(key); row.Rules != rulesOf[kind] {
-			t.Errorf("%s has the rules %d, and its command %d", key, row.Rules, rulesOf[kind])
+	for key, kind := range map[string]Kind{"alert_webhook": KindOf(new(SetAlertWebhook)), "heartbeat_url": KindOf(new(SetHeartbeat))} {
+		if row, _ := setting.Find(key); row.Rules != rowsByKind[kind].rules {
+			t.Errorf("%s has the rules %d, and its command %d", key, row.Rules, rowsByKind[kind].rules)
 		}
 	}
 }

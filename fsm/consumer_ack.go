@@ -19,9 +19,6 @@ type Ack struct {
 	Awaited AwaitedAnswers
 }
 
-// Kind implements Command.
-func (*Ack) Kind() Kind { return KindAck }
-
 func (c *Ack) wire(x codec) {
 	c.ConsumerRef.wire(x)
 	x.uint(&c.ID)

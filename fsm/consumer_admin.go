@@ -13,9 +13,6 @@ type RestartConsumer struct {
 	Wait WaitLimit
 }
 
-// Kind implements Command.
-func (*RestartConsumer) Kind() Kind { return KindRestartConsumer }
-
 func (c *RestartConsumer) wire(x codec) {
 	c.ConsumerRef.wire(x)
 	x.uint(&c.Version)
@@ -55,9 +52,6 @@ func (s *State) wireLastRestarts(x codec) {
 // Guard: the consumer has no copy, not even an offered one. So a late repeat doesn't remove a consumer that is in use
 // again.
 type DropConsumer struct{ ConsumerRef }
-
-// Kind implements Command.
-func (*DropConsumer) Kind() Kind { return KindDropConsumer }
 
 func (c *DropConsumer) apply(s *State) Result {
 	return c.change(s, func(b *Bot, consumer *Consumer) Result {

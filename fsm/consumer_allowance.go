@@ -28,9 +28,6 @@ type Allow struct {
 	Allowance
 }
 
-// Kind implements Command.
-func (*Allow) Kind() Kind { return KindAllow }
-
 func (a *Allowance) wire(x codec) {
 	x.uint(&a.Seq)
 	x.uint(&a.UpTo)

@@ -69,9 +69,6 @@ type RestartBySetting struct {
 	Restart RestartConsumer
 }
 
-// Kind implements Command.
-func (*RestartBySetting) Kind() Kind { return KindRestartBySetting }
-
 func (c *RestartBySetting) wire(x codec) {
 	c.AutoRestart.wire(x)
 	c.Restart.wire(x)

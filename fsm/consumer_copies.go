@@ -49,9 +49,6 @@ type Offer struct {
 	Parent uint64
 }
 
-// Kind implements Command.
-func (*Offer) Kind() Kind { return KindOffer }
-
 func (c *Offer) wire(x codec) {
 	c.ConsumerRef.wire(x)
 	c.Copy.wireOffer(x)
@@ -145,9 +142,6 @@ type BeginCopy struct {
 	Now     int64 // Unix milliseconds
 }
 
-// Kind implements Command.
-func (*BeginCopy) Kind() Kind { return KindBeginCopy }
-
 func (c *BeginCopy) wire(x codec) {
 	c.ConsumerRef.wire(x)
 	x.uint(&c.ID)
@@ -209,9 +203,6 @@ type Ending struct {
 	// IsLost means that the copy's node or supervisor is gone. It is set from RulesLostCopies on.
 	IsLost bool
 }
-
-// Kind implements Command.
-func (*UpdateCopy) Kind() Kind { return KindUpdateCopy }
 
 func (c *UpdateCopy) wire(x codec) {
 	c.ConsumerRef.wire(x)
@@ -281,9 +272,6 @@ type Leave struct {
 	// Node limits the effect to the copies at that node. The zero value means all nodes.
 	Node NodeRef
 }
-
-// Kind implements Command.
-func (*Leave) Kind() Kind { return KindLeave }
 
 func (c *Leave) wire(x codec) {
 	c.ConsumerRef.wire(x)

@@ -52,9 +52,6 @@ type ReportFindings struct {
 	Findings Findings
 }
 
-// Kind implements Command.
-func (*ReportFindings) Kind() Kind { return KindReportFindings }
-
 func (c *ReportFindings) wire(x codec) {
 	c.ConsumerRef.wire(x)
 	x.uint(&c.ID)

@@ -40,9 +40,6 @@ type ReportHazard struct {
 	Hazard Hazard
 }
 
-// Kind implements Command.
-func (*ReportHazard) Kind() Kind { return KindReportHazard }
-
 func (c *ReportHazard) wire(x codec) {
 	c.ConsumerRef.wire(x)
 	x.uint(&c.ID)

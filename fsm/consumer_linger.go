@@ -33,9 +33,6 @@ type DescribeCopy struct {
 	Defers bool
 }
 
-// Kind implements Command.
-func (*DescribeCopy) Kind() Kind { return KindDescribeCopy }
-
 func (c *DescribeCopy) wire(x codec) {
 	c.ConsumerRef.wire(x)
 	x.uint(&c.ID)
@@ -82,9 +79,6 @@ type EndLingering struct {
 	ConsumerRef
 	ID uint64
 }
-
-// Kind implements Command.
-func (*EndLingering) Kind() Kind { return KindEndLingering }
 
 func (c *EndLingering) wire(x codec) {
 	c.ConsumerRef.wire(x)

@@ -10,9 +10,6 @@ type ReportLoading struct {
 	IsLoading bool
 }
 
-// Kind implements Command.
-func (*ReportLoading) Kind() Kind { return KindReportLoading }
-
 func (c *ReportLoading) wire(x codec) {
 	c.ConsumerRef.wire(x)
 	x.uint(&c.ID)

@@ -69,9 +69,6 @@ type ReportUse struct {
 	Left WaitLimit
 }
 
-// Kind implements Command.
-func (*ReportUse) Kind() Kind { return KindReportUse }
-
 func (c *ReportUse) wire(x codec) {
 	c.ConsumerRef.wire(x)
 	x.uint(&c.ID)

@@ -70,9 +70,6 @@ type StopWorker struct {
 	StopOptions
 }
 
-// Kind implements Command.
-func (*StopWorker) Kind() Kind { return KindStopWorker }
-
 func (c *StopWorker) wire(x codec) {
 	x.string(&c.Bot)
 	x.uint(&c.Rev)
@@ -124,9 +121,6 @@ type ResumeWorker struct {
 	Rev uint64
 	At  int64 // Unix milliseconds
 }
-
-// Kind implements Command.
-func (*ResumeWorker) Kind() Kind { return KindResumeWorker }
 
 func (c *ResumeWorker) wire(x codec) {
 	x.string(&c.Bot)

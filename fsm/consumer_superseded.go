@@ -12,9 +12,6 @@ type CountSuperseded struct {
 	Total uint64
 }
 
-// Kind implements Command.
-func (*CountSuperseded) Kind() Kind { return KindCountSuperseded }
-
 func (c *CountSuperseded) wire(x codec) {
 	c.ConsumerRef.wire(x)
 	x.uint(&c.ID)

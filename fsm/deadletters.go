@@ -16,9 +16,6 @@ type ResolveDeadLetter struct {
 	Retry bool
 }
 
-// Kind implements Command.
-func (*ResolveDeadLetter) Kind() Kind { return KindResolveDeadLetter }
-
 func (c *ResolveDeadLetter) wire(x codec) {
 	x.string(&c.Bot)
 	x.uint(&c.Pos)

@@ -98,9 +98,6 @@ type PutDeferral struct {
 	Record deferral.Record
 }
 
-// Kind implements Command.
-func (*PutDeferral) Kind() Kind { return KindPutDeferral }
-
 func (c *PutDeferral) wire(x codec) {
 	x.string(&c.Bot)
 	x.string(&c.Name)
@@ -145,9 +142,6 @@ type AddHistory struct {
 	Command uint64
 	History deferral.History
 }
-
-// Kind implements Command.
-func (*AddHistory) Kind() Kind { return KindAddHistory }
 
 func (c *AddHistory) wire(x codec) {
 	x.string(&c.Bot)

@@ -3,7 +3,7 @@
 // key-value store, configuration and caches.
 //
 // A log entry is a batch of commands. Each command is one type, with its encoding and its effect
-// side by side; the table in command.go lists them all. A command whose guard fails changes
+// side by side; one table lists them all. A command whose guard fails changes
 // nothing, and its Result says why. After an error the proposer can't know whether a command was
 // applied, so every command is safe to propose again.
 //
@@ -38,7 +38,7 @@
 // The machine itself:
 //
 //   - The state: state.go, view.go, tree.go
-//   - Commands: command.go, kind.go, rules.go, result.go, batch.go, codec.go, wire.go, quote.go
+//   - Commands: command*.go, kind.go, rules.go, result.go, batch.go, codec.go, wire.go, quote.go
 //   - Applying the log: machine.go, changes.go, effort.go
 //   - Snapshots and the digest: snapshot*.go, metadata.go, extensions.go, digest.go, statehash.go
 //   - Backups and restores: backups.go, renewal.go, strip.go

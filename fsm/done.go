@@ -66,9 +66,6 @@ type Done struct {
 	Link Link
 }
 
-// Kind implements Command.
-func (*Done) Kind() Kind { return KindDone }
-
 func (c *Done) wire(x codec) {
 	x.string(&c.Bot)
 	x.shard(&c.Shard)

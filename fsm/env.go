@@ -106,9 +106,6 @@ type ChangeEnv struct {
 	Wait    WaitLimit
 }
 
-// Kind implements Command.
-func (*ChangeEnv) Kind() Kind { return KindChangeEnv }
-
 func (c *ChangeEnv) wire(x codec) {
 	x.string(&c.Bot)
 	x.uint(&c.Rev)

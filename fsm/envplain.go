@@ -14,9 +14,6 @@ type SetPlainNames struct {
 	Names []string
 }
 
-// Kind implements Command.
-func (*SetPlainNames) Kind() Kind { return KindSetPlainNames }
-
 func (c *SetPlainNames) wire(x codec) {
 	x.string(&c.Bot)
 	x.uint(&c.Rev)

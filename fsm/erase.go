@@ -50,9 +50,6 @@ type Erase struct {
 	At int64 // Unix milliseconds; it has to be 0 before RulesBackupFacts
 }
 
-// Kind implements Command.
-func (*Erase) Kind() Kind { return KindErase }
-
 func (c *Erase) wire(x codec) {
 	x.uint(&c.N)
 	c.Subject.wire(x)
@@ -92,9 +89,6 @@ type Erased struct {
 	N    uint64
 }
 
-// Kind implements Command.
-func (*Erased) Kind() Kind { return KindErased }
-
 func (c *Erased) wire(x codec) {
 	x.string(&c.Node)
 	x.uint(&c.N)
@@ -130,9 +124,6 @@ type ExpireEvents struct {
 	Bot    string
 	Before int64 // Unix milliseconds
 }
-
-// Kind implements Command.
-func (*ExpireEvents) Kind() Kind { return KindExpireEvents }
 
 func (c *ExpireEvents) wire(x codec) {
 	x.string(&c.Bot)

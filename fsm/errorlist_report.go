@@ -36,9 +36,6 @@ type ReportErrors struct {
 	Loss uint64
 }
 
-// Kind implements Command.
-func (*ReportErrors) Kind() Kind { return KindReportErrors }
-
 func (c *ReportErrors) wire(x codec) {
 	x.string(&c.Bot)
 	x.uint(&c.ID)

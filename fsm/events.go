@@ -49,9 +49,6 @@ type Events struct {
 	Session uint64
 }
 
-// Kind implements Command.
-func (*Events) Kind() Kind { return KindEvents }
-
 func (c *Events) wire(x codec) {
 	x.string(&c.Bot)
 	x.shard(&c.Shard)

@@ -263,9 +263,6 @@ type StartExec struct {
 	Alone bool
 }
 
-// Kind implements Command.
-func (*StartExec) Kind() Kind { return KindStartExec }
-
 func (c *StartExec) wire(x codec) {
 	c.ExecRef.wire(x)
 	x.bool(&c.Alone)
@@ -306,9 +303,6 @@ type EndExec struct {
 	// Failure says why a migration has failed, and is "" after a success.
 	Failure string
 }
-
-// Kind implements Command.
-func (*EndExec) Kind() Kind { return KindEndExec }
 
 func (c *EndExec) wire(x codec) {
 	c.ExecRef.wire(x)

@@ -102,9 +102,6 @@ func (w *Worker) abandonExecs() {
 // Guard: the state has the migration at that node, and its release is still the current one.
 type BeginMigration struct{ ExecRef }
 
-// Kind implements Command.
-func (*BeginMigration) Kind() Kind { return KindBeginMigration }
-
 func (c *BeginMigration) apply(s *State) Result {
 	return s.changeWorker(c.Bot, func(b *Bot) Result {
 		e, _ := b.Exec(c.ID, c.Node)

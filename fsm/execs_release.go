@@ -34,9 +34,6 @@ type ExecInRelease struct {
 	Release uint64
 }
 
-// Kind implements Command.
-func (*ExecInRelease) Kind() Kind { return KindExecInRelease }
-
 func (c *ExecInRelease) wire(x codec) {
 	c.ExecRef.wire(x)
 	x.uint(&c.Release)

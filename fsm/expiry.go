@@ -27,9 +27,6 @@ type Expire struct {
 	Now int64 // Unix milliseconds
 }
 
-// Kind implements Command.
-func (*Expire) Kind() Kind { return KindExpire }
-
 func (c *Expire) wire(x codec) {
 	x.string(&c.Bot)
 	x.int(&c.Now)

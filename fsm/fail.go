@@ -29,9 +29,6 @@ type Fail struct {
 	Retries uint32
 }
 
-// Kind implements Command.
-func (*Fail) Kind() Kind { return KindFail }
-
 func (c *Fail) wire(x codec) {
 	x.string(&c.Bot)
 	x.shard(&c.Shard)

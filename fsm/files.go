@@ -120,9 +120,6 @@ type ClaimFiles struct {
 	Unreplicated string
 }
 
-// Kind implements Command.
-func (*ClaimFiles) Kind() Kind { return KindClaimFiles }
-
 func (c *ClaimFiles) wire(x codec) {
 	x.string(&c.Bot)
 	x.ref(&c.Node)
@@ -165,9 +162,6 @@ type ResetFiles struct {
 	Rev    uint64
 	Forget bool
 }
-
-// Kind implements Command.
-func (*ResetFiles) Kind() Kind { return KindResetFiles }
 
 func (c *ResetFiles) wire(x codec) {
 	x.string(&c.Bot)

@@ -58,9 +58,6 @@ func (o OwnFiles) Note() *NoteFiles {
 // Guard: none. A repeat changes nothing.
 type NoteFiles struct{ Bot, Fingerprint string }
 
-// Kind implements Command.
-func (*NoteFiles) Kind() Kind { return KindNoteFiles }
-
 func (c *NoteFiles) wire(x codec) {
 	x.string(&c.Bot)
 	x.string(&c.Fingerprint)

@@ -126,9 +126,6 @@ type ChangeFoundPaths struct {
 	Add, Drop []string
 }
 
-// Kind implements Command.
-func (*ChangeFoundPaths) Kind() Kind { return KindChangeFoundPaths }
-
 func (c *ChangeFoundPaths) wire(x codec) {
 	x.string(&c.Bot)
 	x.ref(&c.Node)

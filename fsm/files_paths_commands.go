@@ -23,9 +23,6 @@ func (c *ChangePaths) hasChoices() bool { return len(c.Named)+len(c.Declined) > 
 
 func (c *ChangePaths) hasLeftOut() bool { return len(c.OldLeftOut)+len(c.NewLeftOut) > 0 }
 
-// Kind implements Command.
-func (*ChangePaths) Kind() Kind { return KindChangePaths }
-
 func (c *ChangePaths) wire(x codec) {
 	x.string(&c.Bot)
 	x.strings(&c.Old)
@@ -82,9 +79,6 @@ type ReportFileLimits struct {
 	Node NodeRef
 	FileLimits
 }
-
-// Kind implements Command.
-func (*ReportFileLimits) Kind() Kind { return KindReportFileLimits }
 
 func (c *ReportFileLimits) wire(x codec) {
 	x.string(&c.Bot)

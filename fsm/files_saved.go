@@ -117,9 +117,6 @@ type AgeSavedFiles struct {
 	MayDrop bool
 }
 
-// Kind implements Command.
-func (*AgeSavedFiles) Kind() Kind { return KindAgeSavedFiles }
-
 func (c *AgeSavedFiles) wire(x codec) {
 	x.string(&c.Bot)
 	x.uint(&c.LastSaved)

@@ -96,9 +96,6 @@ func (c *WriteFiles) Commands(base, next fileset.Set) iter.Seq[*WriteFiles] {
 	}
 }
 
-// Kind implements Command.
-func (*WriteFiles) Kind() Kind { return KindWriteFiles }
-
 func (c *WriteFiles) wire(x codec) {
 	x.string(&c.Bot)
 	x.byte(&c.To)

@@ -53,9 +53,6 @@ func Fragments(c *Events, encoded []byte) iter.Seq[*Fragment] {
 	}
 }
 
-// Kind implements Command.
-func (*Fragment) Kind() Kind { return KindFragment }
-
 func (c *Fragment) wire(x codec) {
 	x.string(&c.Bot)
 	x.shard(&c.Shard)

@@ -44,7 +44,7 @@ func (c *guardCase) run(t *testing.T) {
 		t.Fatalf("answered %v %q, want %v %q", first.Code, first.Msg, c.code, c.msg)
 	}
 	now := b.state.Digest()
-	if c.code != OK && now != was && c.cmd.Kind() != KindKVWrite { // which notes a conflict
+	if c.code != OK && now != was && KindOf(c.cmd) != KindOf(new(KVWrite)) { // which notes a conflict
 		t.Errorf("answered %v, but the state changed", c.code)
 	}
 	if c.code == Refused && first.Msg == "" {

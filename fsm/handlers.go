@@ -25,9 +25,6 @@ type RegisterHandlers struct {
 	Bots []BotHandlers
 }
 
-// Kind implements Command.
-func (*RegisterHandlers) Kind() Kind { return KindRegisterHandlers }
-
 func (c *RegisterHandlers) wire(x codec) {
 	x.ref(&c.Node)
 	wireBotHandlers(x, &c.Bots)

@@ -7,9 +7,6 @@ import "slices"
 // Guard: Rev is Heartbeat.Rev. So a late repeat doesn't undo a later change.
 type SetHeartbeat struct{ SetAlertWebhook }
 
-// Kind implements Command.
-func (*SetHeartbeat) Kind() Kind { return KindSetHeartbeat }
-
 func (c *SetHeartbeat) apply(s *State) Result {
 	b := s.bots[c.Bot]
 	if b == nil {

@@ -8,9 +8,6 @@ type HoldBots struct {
 	Why string // the reason for the hold; "" ends the hold
 }
 
-// Kind implements Command.
-func (*HoldBots) Kind() Kind { return KindHoldBots }
-
 func (c *HoldBots) wire(x codec) { x.string(&c.Why) }
 
 func (c *HoldBots) apply(s *State) Result {
@@ -21,11 +18,11 @@ func (c *HoldBots) apply(s *State) Result {
 	return Result{}
 }
 
-// startsWork reports whether a kind of command makes a node connect, or run a part of its program, or
+// startsWork reports whether a command makes a node connect, or run a part of its program, or
 // changes the store as time passes. Such commands are refused while the bots are held.
-func startsWork(k Kind) bool {
-	switch k {
-	case KindGrant, KindConnect, KindSuccession, KindLock, KindTick, KindFire, KindExpire, KindOffer, KindReturnShard:
+func startsWork(cmd Command) bool {
+	switch cmd.(type) {
+	case *Grant, *Connect, *Succession, *Lock, *Tick, *Fire, *Expire, *Offer, *ReturnShard:
 		return true
 	}
 	return false

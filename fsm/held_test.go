@@ -11,7 +11,7 @@ func TestHeldBotsStartNoWork(t *testing.T) {
 	if b.state.BotsHeld != "a trial" || b.state.Digest() == free {
 		t.Fatalf("after a snapshot the hold is %q", b.state.BotsHeld)
 	}
-	for _, k := range []Kind{KindGrant, KindConnect, KindSuccession, KindLock, KindTick, KindFire, KindExpire} {
+	for _, k := range []Kind{KindOf(new(Grant)), KindOf(new(Connect)), KindOf(new(Succession)), KindOf(new(Lock)), KindOf(new(Tick)), KindOf(new(Fire)), KindOf(new(Expire))} {
 		if res, err := b.state.Apply(Encode(b.state.Generation, samples()[k])); err != nil || res != botsHeld {
 			t.Errorf("%T: %+v, %v", samples()[k], res, err)
 		}

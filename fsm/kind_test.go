@@ -3,25 +3,21 @@ package fsm
 import (
 	"bytes"
 	"math"
+	"reflect"
 	"testing"
 )
 
 // renumbered is a Drain under another kind.
-type renumbered struct {
-	Drain
-	kind Kind
-}
-
-func (c *renumbered) Kind() Kind { return c.kind }
+type renumbered struct{ Drain }
 
 // addKind makes a renumbered command known until the end of the test, under the newest rules.
 func addKind(t *testing.T, k Kind) {
 	t.Helper()
-	table[k] = func() Command { return &renumbered{kind: k} }
-	rulesOf[k] = KnownRules
+	rowsByKind[k] = rowOf[renumbered](k, KnownRules)
+	rowsByType[reflect.TypeFor[*renumbered]()] = rowsByKind[k]
 	t.Cleanup(func() {
-		delete(table, k)
-		delete(rulesOf, k)
+		delete(rowsByKind, k)
+		delete(rowsByType, reflect.TypeFor[*renumbered]())
 	})
 }
 
@@ -42,11 +38,11 @@ func TestTheBytesOfKinds(t *testing.T) {
 }
 
 func TestACommandWithAPrefixedKindIsApplied(t *testing.T) {
-	// Cut to a byte, this kind would be KindDrain, which needs no rules.
-	const k = 1024 + KindDrain
+	// Cut to a byte, this kind would be Drain's, which needs no rules.
+	k := 1024 + KindOf(new(Drain))
 	addKind(t, k)
 	b := setup(t)
-	drain := &renumbered{Drain{ID: joe.ID, On: true}, k}
+	drain := &renumbered{Drain{ID: joe.ID, On: true}}
 	if res := b.do(drain)[0]; res != needsRules(KnownRules) {
 		t.Errorf("under rules 1: %+v", res)
 	}

@@ -189,9 +189,6 @@ type KVWrite struct {
 
 func (c *KVWrite) changes() []KVChange { return append([]KVChange{c.Change}, c.Also...) }
 
-// Kind implements Command.
-func (*KVWrite) Kind() Kind { return KindKVWrite }
-
 func (c *KVWrite) wire(x codec) {
 	x.string(&c.Bot)
 	x.uint(&c.ID)

@@ -12,9 +12,6 @@ type KVBatch struct {
 	Changes []KVChange
 }
 
-// Kind implements Command.
-func (*KVBatch) Kind() Kind { return KindKVBatch }
-
 func (c *KVBatch) wire(x codec) {
 	x.string(&c.Bot)
 	x.uint(&c.ID)

@@ -55,9 +55,6 @@ func (l *Leadership) wire(x codec) {
 // Guard: no later term is pinned.
 type PinLeader struct{ Term uint64 }
 
-// Kind implements Command.
-func (*PinLeader) Kind() Kind { return KindPinLeader }
-
 func (c *PinLeader) wire(x codec) { x.uint(&c.Term) }
 
 func (c *PinLeader) apply(s *State) Result {
@@ -72,9 +69,6 @@ type AnnounceTransfer struct {
 	Term      uint64
 	Transfers RecentMoves
 }
-
-// Kind implements Command.
-func (*AnnounceTransfer) Kind() Kind { return KindAnnounceTransfer }
 
 func (c *AnnounceTransfer) wire(x codec) {
 	x.uint(&c.Term)

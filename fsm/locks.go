@@ -22,9 +22,6 @@ type Lock struct {
 	Node NodeRef
 }
 
-// Kind implements Command.
-func (*Lock) Kind() Kind { return KindLock }
-
 func (c *Lock) wire(x codec) {
 	x.string(&c.Bot)
 	x.string(&c.Name)
@@ -62,9 +59,6 @@ type Unlock struct {
 	Name  string
 	Fence uint64
 }
-
-// Kind implements Command.
-func (*Unlock) Kind() Kind { return KindUnlock }
 
 func (c *Unlock) wire(x codec) {
 	x.string(&c.Bot)

@@ -29,9 +29,6 @@ type EndLogin struct {
 	At, Until int64 // Unix seconds, by the proposer's clock
 }
 
-// Kind implements Command.
-func (*EndLogin) Kind() Kind { return KindEndLogin }
-
 func (c *EndLogin) wire(x codec) {
 	x.uint(&c.ID)
 	x.int(&c.At)

@@ -203,13 +203,13 @@ func (s *State) applyParsed(c parsed) Result {
 			Msg: "the write is out of date: it was sent before the cluster was restored or recovered",
 		}
 	}
-	if !s.Allows(c.cmd.Kind()) {
-		return needsRules(rulesOf[c.cmd.Kind()])
+	if !s.Allows(c.cmd) {
+		return needsRules(rulesOf(c.cmd))
 	}
 	if !s.hasRules(RulesRanges) && needsRulesRanges(c.cmd) {
 		return needsRules(RulesRanges)
 	}
-	if s.BotsHeld != "" && startsWork(c.cmd.Kind()) {
+	if s.BotsHeld != "" && startsWork(c.cmd) {
 		return botsHeld
 	}
 	r := c.cmd.apply(s)
@@ -247,8 +247,8 @@ func retainsBytes(cmd Command) bool {
 
 // ignoresGeneration reports whether a command is accepted under any generation.
 func ignoresGeneration(c Command) bool {
-	switch c.Kind() {
-	case KindRenew, KindInit:
+	switch c.(type) {
+	case *Renew, *Init:
 		return true
 	}
 	return false

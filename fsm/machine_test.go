@@ -42,7 +42,7 @@ func TestBadEntries(t *testing.T) {
 		"no generation":     EncodeBatch([][]byte{{kindPrefix, 1}}),
 		"kind above 65535":  EncodeBatch([][]byte{{kindPrefix, 0x81, 0xff, 0x03, 1}}),
 		"kind that wraps":   EncodeBatch([][]byte{append(binary.AppendUvarint([]byte{kindPrefix}, math.MaxUint64), 1)}),
-		"no flag":           EncodeBatch([][]byte{{byte(KindDrain), 1, 0, 2}}),
+		"no flag":           EncodeBatch([][]byte{{byte(KindOf(new(Drain))), 1, 0, 2}}),
 		"no shard":          EncodeBatch([][]byte{Encode(1, &Grant{Bot: testBot, Shard: ShardKey{Layout: 2, Index: 2}})}),
 		"no type":           EncodeBatch([][]byte{append(Encode(1, events(1, 1))[:21], 1, 0, 2, 0, 0, 0, 0)}),
 	} {

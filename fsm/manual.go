@@ -16,9 +16,6 @@ type Disconnect struct {
 	Epoch uint64
 }
 
-// Kind implements Command.
-func (*Disconnect) Kind() Kind { return KindDisconnect }
-
 func (c *Disconnect) wire(x codec) {
 	x.string(&c.Bot)
 	x.shard(&c.Shard)
@@ -74,9 +71,6 @@ type Connect struct {
 	Guilds int64
 	At     int64 // Unix milliseconds
 }
-
-// Kind implements Command.
-func (*Connect) Kind() Kind { return KindConnect }
 
 func (c *Connect) wire(x codec) {
 	x.string(&c.Bot)
@@ -177,9 +171,6 @@ type Imported struct {
 	Type string
 	Raw  []byte
 }
-
-// Kind implements Command.
-func (*Import) Kind() Kind { return KindImport }
 
 func (c *Import) wire(x codec) {
 	x.string(&c.Bot)

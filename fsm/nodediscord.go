@@ -11,9 +11,6 @@ type ReportDiscord struct {
 	IsLacking bool
 }
 
-// Kind implements Command.
-func (*ReportDiscord) Kind() Kind { return KindReportDiscord }
-
 func (c *ReportDiscord) wire(x codec) {
 	x.ref(&c.Node)
 	x.bool(&c.IsLacking)

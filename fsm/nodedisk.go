@@ -9,9 +9,6 @@ type ReportSlowDisk struct {
 	IsSlow bool
 }
 
-// Kind implements Command.
-func (*ReportSlowDisk) Kind() Kind { return KindReportSlowDisk }
-
 func (c *ReportSlowDisk) wire(x codec) {
 	x.ref(&c.Node)
 	x.bool(&c.IsSlow)

@@ -3,9 +3,6 @@ package fsm
 // Init gives a new cluster its id. It is the first command of a log.
 type Init struct{ ClusterID string }
 
-// Kind implements Command.
-func (*Init) Kind() Kind { return KindInit }
-
 func (c *Init) wire(x codec) { x.string(&c.ClusterID) }
 
 func (c *Init) apply(s *State) Result {
@@ -29,9 +26,6 @@ type Up struct {
 	// MaxShards bounds the shards that the node is given; 0 is no bound.
 	MaxShards uint32
 }
-
-// Kind implements Command.
-func (*Up) Kind() Kind { return KindUp }
 
 func (c *Up) wire(x codec) {
 	x.ref(&c.Node)
@@ -70,9 +64,6 @@ func (c *Up) apply(s *State) Result {
 // Guard: the process is the node's newest. Effect: the node is not up, its shards and entries are unassigned, and the
 // pins to it are removed.
 type Down struct{ Node NodeRef }
-
-// Kind implements Command.
-func (*Down) Kind() Kind { return KindDown }
 
 func (c *Down) wire(x codec) { x.ref(&c.Node) }
 
@@ -114,9 +105,6 @@ func (s *State) release(ref NodeRef) {
 // Guard: the process is the node's newest, and is up.
 type Enlist struct{ Node NodeRef }
 
-// Kind implements Command.
-func (*Enlist) Kind() Kind { return KindEnlist }
-
 func (c *Enlist) wire(x codec) { x.ref(&c.Node) }
 
 func (c *Enlist) apply(s *State) Result {
@@ -131,9 +119,6 @@ func (c *Enlist) apply(s *State) Result {
 // Forget marks a node that has left the cluster as neither up nor draining, and revokes its
 // certificates.
 type Forget struct{ ID string }
-
-// Kind implements Command.
-func (*Forget) Kind() Kind { return KindForget }
 
 func (c *Forget) wire(x codec) { x.string(&c.ID) }
 
@@ -164,9 +149,6 @@ type Drain struct {
 	On bool
 }
 
-// Kind implements Command.
-func (*Drain) Kind() Kind { return KindDrain }
-
 func (c *Drain) wire(x codec) {
 	x.string(&c.ID)
 	x.bool(&c.On)
@@ -194,9 +176,6 @@ type Renew struct {
 	Generation   uint64
 	KeepSessions bool
 }
-
-// Kind implements Command.
-func (*Renew) Kind() Kind { return KindRenew }
 
 func (c *Renew) wire(x codec) {
 	x.uint(&c.Generation)

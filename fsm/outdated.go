@@ -9,9 +9,6 @@ type MarkOutdated struct {
 	On bool
 }
 
-// Kind implements Command.
-func (*MarkOutdated) Kind() Kind { return KindMarkOutdated }
-
 func (c *MarkOutdated) wire(x codec) {
 	x.string(&c.ID)
 	x.bool(&c.On)

@@ -6,9 +6,6 @@ type Budget struct {
 	Budget IdentifyBudget
 }
 
-// Kind implements Command.
-func (*Budget) Kind() Kind { return KindBudget }
-
 func (c *Budget) wire(x codec) {
 	x.string(&c.Bot)
 	c.Budget.wire(x)
@@ -42,9 +39,6 @@ type Permit struct {
 	Key   uint32
 	Ask   uint64
 }
-
-// Kind implements Command.
-func (*Permit) Kind() Kind { return KindPermit }
 
 func (c *Permit) wire(x codec) {
 	x.string(&c.Bot)
@@ -93,9 +87,6 @@ type ReleasePermit struct {
 	Ask   uint64
 }
 
-// Kind implements Command.
-func (*ReleasePermit) Kind() Kind { return KindReleasePermit }
-
 func (c *ReleasePermit) wire(x codec) {
 	x.string(&c.Bot)
 	x.shard(&c.Shard)
@@ -123,9 +114,6 @@ func (c *ReleasePermit) apply(s *State) Result {
 //
 // Guard: the key's newest permit is that of (Shard, Epoch, Ask), and has been given back.
 type ForgetPermit struct{ ReleasePermit }
-
-// Kind implements Command.
-func (*ForgetPermit) Kind() Kind { return KindForgetPermit }
 
 func (c *ForgetPermit) apply(s *State) Result {
 	b := s.bots[c.Bot]

@@ -15,9 +15,6 @@ type Pin struct {
 	Shards []uint32 // their indexes
 }
 
-// Kind implements Command.
-func (*Pin) Kind() Kind { return KindPin }
-
 func (c *Pin) wire(x codec) {
 	x.string(&c.Bot)
 	x.uint(&c.Rev)

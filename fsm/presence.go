@@ -30,9 +30,6 @@ type Presence struct {
 	Raw   []byte
 }
 
-// Kind implements Command.
-func (*Presence) Kind() Kind { return KindPresence }
-
 func (c *Presence) wire(x codec) {
 	x.string(&c.Bot)
 	x.uint(&c.Rev)

@@ -14,9 +14,6 @@ type Reidentify struct {
 	SID   string
 }
 
-// Kind implements Command.
-func (*Reidentify) Kind() Kind { return KindReidentify }
-
 func (c *Reidentify) wire(x codec) {
 	x.string(&c.Bot)
 	x.shard(&c.Shard)

@@ -226,9 +226,6 @@ type Rollback struct {
 	Rev, Release uint64
 }
 
-// Kind implements Command.
-func (*Rollback) Kind() Kind { return KindRollback }
-
 func (c *Rollback) wire(x codec) {
 	x.string(&c.Bot)
 	x.uint(&c.Rev)
@@ -272,9 +269,6 @@ type EndTrial struct {
 	ConsumerRef
 	ID uint64
 }
-
-// Kind implements Command.
-func (*EndTrial) Kind() Kind { return KindEndTrial }
 
 func (c *EndTrial) wire(x codec) {
 	c.ConsumerRef.wire(x)

@@ -19,9 +19,6 @@ type RememberAnswers struct {
 	Deleted string
 }
 
-// Kind implements Command.
-func (*RememberAnswers) Kind() Kind { return KindRememberAnswers }
-
 func (c *RememberAnswers) wire(x codec) {
 	x.string(&c.Bot)
 	x.uint(&c.Pos)

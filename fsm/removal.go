@@ -11,9 +11,6 @@ type RemoveBot struct {
 	Rev uint64
 }
 
-// Kind implements Command.
-func (*RemoveBot) Kind() Kind { return KindRemoveBot }
-
 func (c *RemoveBot) wire(x codec) {
 	x.string(&c.Bot)
 	x.uint(&c.Rev)

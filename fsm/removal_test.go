@@ -13,7 +13,7 @@ func furnished(t *testing.T) *bench {
 	t.Helper()
 	b := setup(t)
 	b.must(
-		&Rules{N: KnownRules}, samples()[KindInitCA],
+		&Rules{N: KnownRules}, samples()[KindOf(new(InitCA))],
 		&SetBotToken{Bot: testBot, Epoch: 1, Box: []byte("sealed token")},
 		&PutClientKey{Bot: testBot, Key: webKey}, opened("a", joe),
 		events(1, 1, message(2, 40), message(3, 41)),
@@ -154,17 +154,17 @@ func removalCases() []guardCase {
 		{name: "connect under an epoch of the removed bot", before: []Command{remove, add}, cmd: &Connect{Bot: testBot, Shard: shard0}, code: Fenced},
 		{name: "connect under the first epoch", before: []Command{remove, add}, cmd: &Connect{Bot: testBot, Shard: shard0, Epoch: 2}},
 		{
-			name: "token of a removed bot", before: []Command{samples()[KindInitCA], remove},
+			name: "token of a removed bot", before: []Command{samples()[KindOf(new(InitCA))], remove},
 			cmd:   token,
 			holds: func(b *bench) bool { return len(b.state.BotToken(testBot).Box) > 0 && b.state.Removed(testBot) },
 		},
 		{
-			name: "token from before the removal", before: []Command{samples()[KindInitCA], token, remove},
+			name: "token from before the removal", before: []Command{samples()[KindOf(new(InitCA))], token, remove},
 			cmd: token, code: Conflict,
 		},
 		{
 			name:   "drop the token of a removed bot",
-			before: []Command{samples()[KindInitCA], remove, token}, cmd: &SetBotToken{Bot: testBot, Rev: 1},
+			before: []Command{samples()[KindOf(new(InitCA))], remove, token}, cmd: &SetBotToken{Bot: testBot, Rev: 1},
 			holds: func(b *bench) bool { return len(b.state.BotToken(testBot).Box) == 0 },
 		},
 	}

@@ -33,9 +33,6 @@ type Correction struct {
 	Raw   []byte
 }
 
-// Kind implements Command.
-func (*Repair) Kind() Kind { return KindRepair }
-
 func (c *Repair) wire(x codec) {
 	x.string(&c.Bot)
 	x.shard(&c.Shard)
@@ -109,9 +106,6 @@ type MemberCount struct {
 	Guild   discord.Snowflake
 	Members int64
 }
-
-// Kind implements Command.
-func (*CountMembers) Kind() Kind { return KindCountMembers }
 
 func (c *CountMembers) wire(x codec) {
 	x.string(&c.Bot)

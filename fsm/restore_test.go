@@ -65,7 +65,7 @@ func TestTheRestoredStateIsTheLiveOne(t *testing.T) {
 	}
 	t.Logf("%d commands, %d comparisons, %d fields", seed*commandsPerLog, r.comparisons, len(r.wasSet))
 	for _, kind := range r.idleKinds() {
-		t.Errorf("%T never changed the state: have gen draw it where its guard holds", table[kind]())
+		t.Errorf("%T never changed the state: have gen draw it where its guard holds", rowsByKind[kind].blank())
 	}
 	for _, name := range r.unsetFields() {
 		t.Errorf("%s was always zero, so snapshots may lack it: set it in gen or in writtenLogs", name)
@@ -91,7 +91,7 @@ func (r *restoreRun) applyGeneratedLog(seed uint64, isThorough bool) {
 		if g.n("varied", 0, 3) == 0 {
 			cmd = g.varied(cmd)
 		}
-		isWatched := r.effects[cmd.Kind()] < alwaysCompared
+		isWatched := r.effects[KindOf(cmd)] < alwaysCompared
 		var before Digest
 		if isWatched {
 			before = m.state.Digest()
@@ -99,7 +99,7 @@ func (r *restoreRun) applyGeneratedLog(seed uint64, isThorough bool) {
 		results := m.Apply(m.index+1, EncodeBatch([][]byte{Encode(m.state.Generation, cmd)})).([]Result)
 		hasEffect := isWatched && results[0].Code == OK && m.state.Digest() != before
 		if hasEffect {
-			r.effects[cmd.Kind()]++
+			r.effects[KindOf(cmd)]++
 		}
 		if hasEffect || (isThorough && i%compareEvery == 0) {
 			r.compareWithRestored(m, fmt.Sprintf("log %d, under rules %d, after %T at %d", seed, m.state.Rules, cmd, m.index))
@@ -142,7 +142,7 @@ func (r *restoreRun) compareWithRestored(m *Machine, where string) {
 
 // idleKinds returns the kinds of which no generated command has changed the state.
 func (r *restoreRun) idleKinds() []Kind {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(table)), func(kind Kind) bool { return r.effects[kind] > 0 })
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(rowsByKind)), func(kind Kind) bool { return r.effects[kind] > 0 })
 }
 
 // unsetFields returns the fields of which the comparisons prove nothing, because they were always zero.

@@ -9,106 +9,6 @@ import "fmt"
 // Rules 12 are released, with version 0.5. So a new command or effect belongs to rules 13.
 const KnownRules = 13
 
-// rulesOf maps the later kinds of command to the rules that added them. An older node would stop at a kind that it
-// doesn't know. So such a command has no effect, and must not be proposed, until every node knows its kind.
-var rulesOf = map[Kind]uint64{
-	KindInitCA: 2, KindPutJoinToken: 2, KindDropJoinToken: 2, KindEnrol: 2, KindReportKeys: 2, KindRotate: 2,
-	KindPutAdminToken: 2, KindDropAdminToken: 2, KindSetBotToken: 2, KindStateHash: 2,
-	KindBeginClient: 5,
-	KindSuccession:  5, KindSucceed: 5, KindSettle: 5,
-	KindFire:     5,
-	KindFragment: 6,
-
-	KindYield: rulesSlowWork,
-
-	KindRemoveBot:       7,
-	KindRewind:          7,
-	KindKVBatch:         7,
-	KindRememberAnswers: rulesAnswers,
-	KindHoldBots:        RulesHoldBots,
-
-	KindOffer:           rulesConsumers,
-	KindBeginCopy:       rulesConsumers,
-	KindUpdateCopy:      rulesConsumers,
-	KindLeave:           rulesConsumers,
-	KindAck:             rulesConsumers,
-	KindRestartConsumer: rulesConsumers,
-	KindDropConsumer:    rulesConsumers,
-	KindReportHazard:    rulesHazards,
-	KindDescribeCopy:    rulesLinger,
-	KindEndLingering:    rulesLinger,
-	KindReportUse:       RulesQuietWait,
-	KindReportFindings:  rulesFindings,
-	KindStopWorker:      rulesStop,
-	KindResumeWorker:    rulesStop,
-	KindPutDeferral:     rulesDefer,
-	KindAddHistory:      rulesDefer,
-
-	KindSetUpWorker:   rulesFiles,
-	KindReportFolder:  rulesFiles,
-	KindReportInstall: rulesFiles,
-	KindWriteFiles:    rulesFiles,
-	KindClaimFiles:    rulesFiles,
-	KindResetFiles:    rulesFiles,
-	KindRollback:      rulesFiles,
-	KindEndTrial:      rulesFiles,
-
-	KindChangePaths:      RulesClusterPaths,
-	KindChangeFoundPaths: rulesFoundFiles,
-	KindReportFileLimits: RulesClusterPaths,
-
-	KindStartExec:      rulesExecs,
-	KindBeginMigration: rulesExecs,
-	KindEndExec:        rulesExecs,
-	KindExecInRelease:  rulesExecInRelease,
-
-	KindReportErrors: rulesErrors,
-
-	KindChangeEnv:     rulesEnv,
-	KindSetPlainNames: rulesPlainNames,
-
-	KindLaunchPart:  RulesParts,
-	KindJudgeCanary: RulesParts,
-
-	KindAllow:      RulesInterruptions,
-	KindReportDisk: rulesFullDisk,
-
-	KindSetAlertWebhook: rulesSettings,
-	KindSetHeartbeat:    rulesSettings,
-
-	KindRestartBySetting: rulesSettings,
-
-	KindCountSuperseded: rulesSuperseded,
-
-	KindReportDiscord: rulesLackOfDiscord,
-	KindReturnShard:   rulesRefusedResume,
-
-	KindReturnWorker:     RulesHome,
-	KindReportPort:       RulesHome,
-	KindPinLeader:        RulesHome,
-	KindAnnounceTransfer: RulesHome,
-
-	KindAgeSavedFiles: RulesSavedFiles,
-	KindNoteFiles:     rulesOwnBackups,
-	KindNoteBackup:    RulesBackupFacts,
-
-	KindRepair:       rulesRepair,
-	KindCountMembers: rulesRepair,
-
-	KindMarkOutdated:   RulesOutdated,
-	KindReportSlowDisk: rulesSlowDisk,
-
-	KindReportLoading: rulesLoading,
-	KindReportDrained: rulesDrainsOn,
-	KindForgetPermit:  rulesOldPermits,
-
-	KindEndLogin: rulesLogouts,
-
-	KindErase:        rulesErasure,
-	KindErased:       rulesErasure,
-	KindExpireEvents: rulesErasure,
-}
-
 // RulesHoldBots are the first rules under which bots can be held.
 const RulesHoldBots = 7
 
@@ -268,8 +168,8 @@ const OldestRules = 12
 // hasRules reports whether the given rules, or later ones, are in force.
 func (s *State) hasRules(rules uint64) bool { return s.Rules >= rules }
 
-// Allows reports whether the rules in force have a kind of command.
-func (s *State) Allows(k Kind) bool { return s.Rules >= rulesOf[k] }
+// Allows reports whether the rules in force have a type of command.
+func (s *State) Allows(cmd Command) bool { return s.Rules >= rulesOf(cmd) }
 
 // needsRules refuses a command whose rules aren't in force.
 func needsRules(rules uint64) Result {
@@ -280,9 +180,6 @@ func needsRules(rules uint64) Result {
 // Rules raises the number that selects the effects of commands. It is
 // proposed once every node of the cluster knows the new rules.
 type Rules struct{ N uint64 }
-
-// Kind implements Command.
-func (*Rules) Kind() Kind { return KindRules }
 
 func (c *Rules) wire(x codec) { x.uint(&c.N) }
 

@@ -15,10 +15,10 @@ func TestNewKindsWaitForTheirRules(t *testing.T) {
 		b := setup(t)
 		was := b.state.Digest()
 		res := b.do(cmd)[0]
-		if rulesOf[kind] > 1 && (res.Code != Refused || b.state.Digest() != was) {
+		if rowsByKind[kind].rules > 1 && (res.Code != Refused || b.state.Digest() != was) {
 			t.Errorf("%d: %v under rules 1", kind, res)
 		}
-		if b.state.Allows(kind) != (rulesOf[kind] <= 1) {
+		if b.state.Allows(rowsByKind[kind].blank()) != (rowsByKind[kind].rules <= 1) {
 			t.Errorf("%d: Allows is wrong", kind)
 		}
 	}
@@ -54,7 +54,7 @@ func TestCacheEffectsWaitForTheirRules(t *testing.T) {
 	}
 }
 
-// releasedKinds lists the kinds of command by the released rules that added them. It repeats rulesOf on purpose.
+// releasedKinds lists the kinds of command by the released rules that added them. It repeats the table on purpose.
 var releasedKinds = map[uint64][]Kind{
 	1: {
 		1, 2, 3, 4, 5, 6, 7, 8, 10, 11, 12, 13, 14, 15, 20, 21, 22, 23, 24, 25, 26, 28, 29, 30, 31, 32, 33, 34, 35,
@@ -73,15 +73,16 @@ var releasedKinds = map[uint64][]Kind{
 
 // A new command without rules, or with those of its released neighbour, would stop the older nodes during an upgrade.
 func TestEachKindHasTheRulesThatAddedIt(t *testing.T) {
-	for kind, blank := range table {
+	for kind, row := range rowsByKind {
+		blank := row.blank
 		want := uint64(KnownRules)
 		for rules, kinds := range releasedKinds {
 			if slices.Contains(kinds, kind) {
 				want = rules
 			}
 		}
-		if got := max(rulesOf[kind], 1); got != want {
-			t.Errorf("%T has rules %d in rulesOf, want %d. A new command takes KnownRules, "+
+		if got := max(rowsByKind[kind].rules, 1); got != want {
+			t.Errorf("%T has rules %d in the table, want %d. A new command takes KnownRules, "+
 				"and one that has been released is listed in releasedKinds", blank(), got, want)
 		}
 	}

@@ -48,9 +48,6 @@ type ReturnShard struct {
 	To    NodeRef
 }
 
-// Kind implements Command.
-func (*ReturnShard) Kind() Kind { return KindReturnShard }
-
 func (c *ReturnShard) wire(x codec) {
 	x.string(&c.Bot)
 	x.shard(&c.Shard)

@@ -32,9 +32,6 @@ type Grant struct {
 	PinsSeen uint64
 }
 
-// Kind implements Command.
-func (*Grant) Kind() Kind { return KindGrant }
-
 func (c *Grant) wire(x codec) {
 	x.string(&c.Bot)
 	x.shard(&c.Shard)
@@ -109,9 +106,6 @@ type Ready struct {
 	// Intents are those that IDENTIFY carried.
 	Intents uint64
 }
-
-// Kind implements Command.
-func (*Ready) Kind() Kind { return KindReady }
 
 func (c *Ready) wire(x codec) {
 	x.string(&c.Bot)
@@ -201,9 +195,6 @@ type Lost struct {
 	// "planned". It is encoded only if Session is set.
 	Planned bool
 }
-
-// Kind implements Command.
-func (*Lost) Kind() Kind { return KindLost }
 
 func (c *Lost) wire(x codec) {
 	x.string(&c.Bot)

@@ -22,9 +22,6 @@ const (
 // Guard: the hash point is newer than the last recorded one.
 type StateHash struct{ HashPoint }
 
-// Kind implements Command.
-func (*StateHash) Kind() Kind { return KindStateHash }
-
 func (c *StateHash) wire(x codec) { c.HashPoint.wire(x) }
 
 func (h *HashPoint) wire(x codec) {

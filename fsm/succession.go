@@ -18,9 +18,6 @@ type Succession struct {
 	On     bool     // false cancels
 }
 
-// Kind implements Command.
-func (*Succession) Kind() Kind { return KindSuccession }
-
 func (c *Succession) wire(x codec) {
 	x.string(&c.Bot)
 	x.uint(&c.Rev)
@@ -108,9 +105,6 @@ type Owed struct {
 	Times       uint32
 }
 
-// Kind implements Command.
-func (*Succeed) Kind() Kind { return KindSucceed }
-
 func (c *Succeed) wire(x codec) {
 	x.string(&c.Bot)
 	x.shard(&c.Shard)
@@ -188,9 +182,6 @@ type Settle struct {
 	Epoch uint64
 	SID   string
 }
-
-// Kind implements Command.
-func (*Settle) Kind() Kind { return KindSettle }
 
 func (c *Settle) wire(x codec) {
 	x.string(&c.Bot)

@@ -15,9 +15,6 @@ type Sweep struct {
 // applying it takes.
 const maxSweep = 10_000
 
-// Kind implements Command.
-func (*Sweep) Kind() Kind { return KindSweep }
-
 func (c *Sweep) wire(x codec) {
 	x.string(&c.Bot)
 	x.uint(&c.Step)

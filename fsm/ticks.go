@@ -31,9 +31,6 @@ type Tick struct {
 	Quiet bool
 }
 
-// Kind implements Command.
-func (*Tick) Kind() Kind { return KindTick }
-
 func (c *Tick) wire(x codec) {
 	x.string(&c.Bot)
 	x.string(&c.Name)

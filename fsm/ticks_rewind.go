@@ -11,9 +11,6 @@ type Rewind struct {
 	From, To int64 // Unix milliseconds
 }
 
-// Kind implements Command.
-func (*Rewind) Kind() Kind { return KindRewind }
-
 func (c *Rewind) wire(x codec) {
 	x.string(&c.Bot)
 	x.string(&c.Name)
@@ -40,5 +37,5 @@ func rewoundKey(name string) string { return name + "\x00rewound" }
 // hasRun reports whether an occurrence of a schedule ran before a Rewind.
 func (b *Bot) hasRun(s *State, name string, due int64) bool {
 	from, rewound := b.ticks[rewoundKey(name)]
-	return rewound && from == due && s.Allows(KindRewind)
+	return rewound && from == due && s.Allows(new(Rewind))
 }

@@ -13,9 +13,6 @@ type Fire struct {
 	Now      int64 // Unix milliseconds
 }
 
-// Kind implements Command.
-func (*Fire) Kind() Kind { return KindFire }
-
 func (c *Fire) wire(x codec) {
 	x.string(&c.Bot)
 	x.string(&c.Function)

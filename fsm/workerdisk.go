@@ -15,9 +15,6 @@ type ReportDisk struct {
 	IsFull bool
 }
 
-// Kind implements Command.
-func (*ReportDisk) Kind() Kind { return KindReportDisk }
-
 func (c *ReportDisk) wire(x codec) {
 	x.string(&c.Bot)
 	x.ref(&c.Node)

@@ -213,9 +213,6 @@ type ReturnWorker struct {
 	Returns RecentMoves
 }
 
-// Kind implements Command.
-func (*ReturnWorker) Kind() Kind { return KindReturnWorker }
-
 func (c *ReturnWorker) wire(x codec) {
 	x.string(&c.Bot)
 	c.Returns.wire(x)

@@ -18,9 +18,6 @@ type ReportPort struct {
 	ID, Number uint64
 }
 
-// Kind implements Command.
-func (*ReportPort) Kind() Kind { return KindReportPort }
-
 func (c *ReportPort) wire(x codec) {
 	x.string(&c.Bot)
 	x.uint(&c.ID)

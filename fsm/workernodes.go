@@ -156,9 +156,6 @@ type SetUpWorker struct {
 	WorkerSetup
 }
 
-// Kind implements Command.
-func (*SetUpWorker) Kind() Kind { return KindSetUpWorker }
-
 func (c *SetUpWorker) wire(x codec) {
 	x.string(&c.Bot)
 	c.WorkerSetup.wire(x)
@@ -192,9 +189,6 @@ type ReportFolder struct {
 	// rules before rulesFoundFiles.
 	IsShared bool
 }
-
-// Kind implements Command.
-func (*ReportFolder) Kind() Kind { return KindReportFolder }
 
 func (c *ReportFolder) wire(x codec) {
 	x.string(&c.Bot)
@@ -230,9 +224,6 @@ type ReportInstall struct {
 	Release, ID uint64
 	Install
 }
-
-// Kind implements Command.
-func (*ReportInstall) Kind() Kind { return KindReportInstall }
 
 func (c *ReportInstall) wire(x codec) {
 	x.string(&c.Bot)

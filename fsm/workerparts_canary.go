@@ -74,9 +74,6 @@ type JudgeCanary struct {
 	Failure string
 }
 
-// Kind implements Command.
-func (*JudgeCanary) Kind() Kind { return KindJudgeCanary }
-
 func (c *JudgeCanary) wire(x codec) {
 	c.ConsumerRef.wire(x)
 	x.uint(&c.ID)

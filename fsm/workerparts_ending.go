@@ -50,9 +50,6 @@ type ReportDrained struct {
 	IsDrained bool
 }
 
-// Kind implements Command.
-func (*ReportDrained) Kind() Kind { return KindReportDrained }
-
 func (c *ReportDrained) wire(x codec) {
 	c.ConsumerRef.wire(x)
 	x.uint(&c.ID)

@@ -140,9 +140,6 @@ type LaunchPart struct {
 	Replaces bool
 }
 
-// Kind implements Command.
-func (*LaunchPart) Kind() Kind { return KindLaunchPart }
-
 func (c *LaunchPart) wire(x codec) {
 	x.string(&c.Bot)
 	x.uint(&c.Manager)

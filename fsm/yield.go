@@ -21,9 +21,6 @@ type Yield struct {
 	Begun             bool
 }
 
-// Kind implements Command.
-func (*Yield) Kind() Kind { return KindYield }
-
 func (c *Yield) wire(x codec) {
 	x.string(&c.Bot)
 	x.shard(&c.Shard)
@@ -58,7 +55,7 @@ func (c *Yield) apply(s *State) Result {
 // entry.
 func (s *State) MayYield(e *Entry) bool {
 	_, sh, _ := s.shard(e.Bot, e.Shard)
-	return sh != nil && !sh.Owner.None() && sh.Owner != e.Runner && s.Allows(KindYield) && !s.OwnerLacksHandler(e)
+	return sh != nil && !sh.Owner.None() && sh.Owner != e.Runner && s.Allows(new(Yield)) && !s.OwnerLacksHandler(e)
 }
 
 // OwnerLacksHandler reports whether the program of the shard's owner has dropped one of an entry's handlers.

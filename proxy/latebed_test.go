@@ -176,8 +176,8 @@ func (f *faultyNode) Warm(ctx context.Context, _ string) { f.transport.Warm(ctx)
 
 func (f *faultyNode) Apply(ctx context.Context, build func(*fsm.State) fsm.Command) (fsm.Result, error) {
 	var kind fsm.Kind
-	f.View(func(s *fsm.State) { kind = build(s).Kind() })
-	if kind == fsm.KindPutDeferral {
+	f.View(func(s *fsm.State) { kind = fsm.KindOf(build(s)) })
+	if kind == fsm.KindOf(new(fsm.PutDeferral)) {
 		if err := cmp.Or(pause.For(ctx, f.latency), f.reach("before commit")); err != nil {
 			return fsm.Result{}, err
 		}

@@ -21,7 +21,7 @@ func TestLargeEventGoesInFragments(t *testing.T) {
 		p.do(&fsm.Interests{Bot: "default",
 			List: []fsm.Interest{{Type: discord.EventGuildCreate, Handlers: []string{"h"}}}})
 		var sent atomic.Int32
-		p.losing(func(c fsm.Command) bool { return c.Kind() == fsm.KindFragment && sent.Add(1) == 2 })
+		p.losing(func(c fsm.Command) bool { return fsm.KindOf(c) == fsm.KindOf(new(fsm.Fragment)) && sent.Add(1) == 2 })
 		p.answering(func(c fsm.Command) {
 			if fragment, ok := c.(*fsm.Fragment); ok && sent.Load() == 5 {
 				fragment.At, fragment.Sum = 0, fsm.Digest{}

@@ -16,7 +16,7 @@ import (
 // restore may need a node that accepts deploys.
 func (k *Keeper) noteFiles(all []fsm.OwnFiles) {
 	allowed := false
-	k.o.State.View(func(s *fsm.State) { allowed = s.Allows(fsm.KindNoteFiles) })
+	k.o.State.View(func(s *fsm.State) { allowed = s.Allows(new(fsm.NoteFiles)) })
 	if !allowed || len(all) == 0 || k.o.State.Freshness().Stale { // a backup must not wait for the end of an outage
 		return
 	}

@@ -95,7 +95,7 @@ func (l *Leader) planPermits(now Time, s *fsm.State, b *fsm.Bot) {
 			l.propose(now, s, fmt.Sprintf("clear %s %d %d", b.Name, key, holder.Ask), &release)
 		}
 		// While a shard lacks a session, a later leader needs the last holder for its backoff and its round-robin.
-		if l.keyFree(now, b, key) && allHaveSessions(b) && s.Allows(fsm.KindForgetPermit) {
+		if l.keyFree(now, b, key) && allHaveSessions(b) && s.Allows(new(fsm.ForgetPermit)) {
 			l.propose(now, s, fmt.Sprintf("forget %s %d", b.Name, key), &fsm.ForgetPermit{ReleasePermit: release})
 		}
 	}

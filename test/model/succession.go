@@ -50,7 +50,7 @@ func (s *Sim) Succeed(k int) {
 		return
 	}
 	n.view(func(st *fsm.State, b *fsm.Bot) {
-		if !st.Allows(fsm.KindSuccession) {
+		if !st.Allows(new(fsm.Succession)) {
 			return
 		}
 		s.tracef("an operator wants another session for shard %d: %t", k, !sh.Succession)

@@ -239,7 +239,7 @@ func (h *workerHost) end(call *protocol.Call) func(fsm.Result, bool) {
 // controller, the call of an fsm.Allow ends with its commit.
 func (h *workerHost) apply(cmd fsm.Command, back func(r fsm.Result, ok bool)) {
 	h.propose(cmd, h.generation(), func(r fsm.Result, unknown bool) {
-		if unknown || cmd.Kind() == fsm.KindAllow {
+		if unknown || fsm.KindOf(cmd) == fsm.KindOf(new(fsm.Allow)) {
 			back(r, !unknown)
 			return
 		}

@@ -57,7 +57,7 @@ func (w *workerJudge) judgeHandover(c command, before *fsm.Consumer) {
 	old, _ := before.Active()
 	now, _ := w.consumer.Copy(old.ID)
 	// Judge only a restart that makes the old program end before its successor starts, which NoDrainLimit stands for.
-	if c.cmd.Kind() != fsm.KindRestartConsumer || now.DrainLimit != fsm.NoDrainLimit ||
+	if fsm.KindOf(c.cmd) != fsm.KindOf(new(fsm.RestartConsumer)) || now.DrainLimit != fsm.NoDrainLimit ||
 		!w.s.knobs.Calm || w.s.knobs.Placement != "spread" {
 		return
 	}

@@ -163,7 +163,7 @@ func (h *Host) propose(a protocol.Propose) {
 		if a.Lazy { // the command may wait for the next entry of the log
 			return fsm.Result{}, h.o.Backend.Report(ctx, a.Cmd)
 		}
-		if a.Cmd.Kind() == fsm.KindAllow { // it is frequent, and the protocol waits for it in the state
+		if _, isAllow := a.Cmd.(*fsm.Allow); isAllow { // it is frequent, and the protocol waits for it in the state
 			return h.o.Backend.Propose(ctx, a.Cmd)
 		}
 		return h.apply(ctx, a.Cmd)

@@ -226,7 +226,7 @@ func (b *bed) Apply(ctx context.Context, build func(*fsm.State) fsm.Command) (fs
 	var cmd fsm.Command
 	b.View(func(s *fsm.State) { cmd = build(s) })
 	f := b.currentFaults()
-	if !b.Fresh() || cmd.Kind() == f.lost || ctx.Err() != nil {
+	if !b.Fresh() || fsm.KindOf(cmd) == f.lost || ctx.Err() != nil {
 		return fsm.Result{}, errNoLead
 	}
 	b.note(fmt.Sprintf("%T", cmd))
@@ -237,7 +237,7 @@ func (b *bed) Apply(ctx context.Context, build func(*fsm.State) fsm.Command) (fs
 	if f.meanwhile != nil {
 		f.meanwhile()
 	}
-	if cmd.Kind() == f.unanswered {
+	if fsm.KindOf(cmd) == f.unanswered {
 		return fsm.Result{}, errNoLead
 	}
 	return res, err

@@ -150,10 +150,10 @@ func TestMigrationRunsOnceWhicheverProposalFails(t *testing.T) {
 		faults    faults
 		meanwhile string
 	}{
-		"the beginning is lost":       {faults{lost: fsm.KindBeginMigration}, ""},
-		"the beginning is unanswered": {faults{unanswered: fsm.KindBeginMigration}, "BeginMigration"},
-		"the end is lost":             {faults{lost: fsm.KindEndExec}, "BeginMigration, start, commit"},
-		"the end is unanswered":       {faults{unanswered: fsm.KindEndExec}, migratedOnce},
+		"the beginning is lost":       {faults{lost: fsm.KindOf(new(fsm.BeginMigration))}, ""},
+		"the beginning is unanswered": {faults{unanswered: fsm.KindOf(new(fsm.BeginMigration))}, "BeginMigration"},
+		"the end is lost":             {faults{lost: fsm.KindOf(new(fsm.EndExec))}, "BeginMigration, start, commit"},
+		"the end is unanswered":       {faults{unanswered: fsm.KindOf(new(fsm.EndExec))}, migratedOnce},
 	} {
 		t.Run(name, func(t *testing.T) {
 			onVirtualClock(t, func(b *bed) {
@@ -226,7 +226,7 @@ func (b *bed) wantWaitingRelease() {
 
 func TestNodeThatClosesBeforeTheCommandFailsNoRelease(t *testing.T) {
 	onVirtualClock(t, func(b *bed) {
-		b.setFaults(faults{lost: fsm.KindBeginMigration})
+		b.setFaults(faults{lost: fsm.KindOf(new(fsm.BeginMigration))})
 		b.migrate()
 		b.pass(time.Second)
 		b.check(b.runner.Close())
@@ -237,7 +237,7 @@ func TestNodeThatClosesBeforeTheCommandFailsNoRelease(t *testing.T) {
 
 func TestMigrationThatWasTakenBackMayComeAgain(t *testing.T) {
 	onVirtualClock(t, func(b *bed) {
-		b.setFaults(faults{lost: fsm.KindBeginMigration})
+		b.setFaults(faults{lost: fsm.KindOf(new(fsm.BeginMigration))})
 		b.migrate()
 		b.pass(time.Second)
 		b.must(&fsm.Drain{ID: b.Self().ID, On: true})

@@ -111,10 +111,10 @@ func TestFailedStartRunsNothing(t *testing.T) {
 		},
 		"the node is stopping": {func(b *bed) { b.runner.Leave(b.Context()) }, script, errs.ErrRefused, ""},
 		"the proposal is lost": {
-			func(b *bed) { b.setFaults(faults{lost: fsm.KindStartExec}) }, script, errs.ErrNoQuorum, "",
+			func(b *bed) { b.setFaults(faults{lost: fsm.KindOf(new(fsm.StartExec))}) }, script, errs.ErrNoQuorum, "",
 		},
 		"its outcome is unknown": {
-			func(b *bed) { b.setFaults(faults{unanswered: fsm.KindStartExec}) }, script, errs.ErrNoQuorum,
+			func(b *bed) { b.setFaults(faults{unanswered: fsm.KindOf(new(fsm.StartExec))}) }, script, errs.ErrNoQuorum,
 			"StartExec, EndExec",
 		},
 	} {
@@ -134,7 +134,7 @@ func TestFailedStartRunsNothing(t *testing.T) {
 
 func TestStartOutlastsAChangeOfTheLeader(t *testing.T) {
 	onVirtualClock(t, func(b *bed) {
-		b.setFaults(faults{unanswered: fsm.KindStartExec})
+		b.setFaults(faults{unanswered: fsm.KindOf(new(fsm.StartExec))})
 		time.AfterFunc(2*time.Second, func() { b.setFaults(faults{}) })
 		c := b.start(script)
 		b.process().exit(0)
@@ -236,7 +236,7 @@ func (b *bed) cutOff() (*client, *process) {
 func TestExecIsPausedUntilItsNodeHasCaughtUp(t *testing.T) {
 	onVirtualClock(t, func(b *bed) {
 		c, p := b.cutOff()
-		b.setFaults(faults{lost: fsm.KindBeginMigration})
+		b.setFaults(faults{lost: fsm.KindOf(new(fsm.BeginMigration))})
 		b.isCutOff.Store(false)
 		c.follow(4 * time.Second)
 		b.wantSteps("StartExec, start, pause")

@@ -101,7 +101,7 @@ func TestAFoundPathSurvivesALostAnswer(t *testing.T) {
 	n, _ := running(t, texts{"warns.json": "[1]"})
 	n.intercept(func(cmd fsm.Command, apply func()) error {
 		apply()
-		if cmd.Kind() == fsm.KindChangeFoundPaths {
+		if fsm.KindOf(cmd) == fsm.KindOf(new(fsm.ChangeFoundPaths)) {
 			apply()
 		}
 		return nil

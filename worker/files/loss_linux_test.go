@@ -126,7 +126,7 @@ func TestAFirstCutOutlivesTheStartTimeout(t *testing.T) {
 	n.write(texts{"data/a": "1"})
 	starting, timeOut := context.WithCancel(t.Context())
 	n.intercept(func(cmd fsm.Command, apply func()) error {
-		if cmd.Kind() == fsm.KindWriteFiles && starting.Err() == nil {
+		if fsm.KindOf(cmd) == fsm.KindOf(new(fsm.WriteFiles)) && starting.Err() == nil {
 			timeOut()
 			return context.DeadlineExceeded
 		}

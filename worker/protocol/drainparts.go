@@ -22,7 +22,7 @@ func (l *lifecycle) awaitsOtherPart(v *view) bool {
 	if l.copy.isChild() || !v.consumer.IsPart() || l.cursor.takesNoMore || !l.drain().hasTimeLeft() {
 		return false
 	}
-	haltTogether := v.state.Allows(fsm.KindReportDrained) && v.state.AllPartsEnd(v.bot)
+	haltTogether := v.state.Allows(new(fsm.ReportDrained)) && v.state.AllPartsEnd(v.bot)
 	return haltTogether && v.bot.AnyOtherPartWorks(l.Ref.Consumer)
 }
 

@@ -46,7 +46,7 @@ func (l *lifecycle) checkLoading() {
 
 // proposeReady lets the copy take over. If it is still loading, the state is told so.
 func (l *lifecycle) proposeReady(v *view) {
-	if !l.isLoading() || !v.state.Allows(fsm.KindReportLoading) {
+	if !l.isLoading() || !v.state.Allows(new(fsm.ReportLoading)) {
 		l.proposeState(fsm.CopyReady)
 	} else if l.isServing() {
 		l.reports.raiseState(l.host, fsm.CopyReady, &fsm.ReportLoading{ConsumerRef: l.Ref, ID: l.ID, IsLoading: true})

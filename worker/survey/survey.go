@@ -112,7 +112,7 @@ func (s *Survey) Report(ctx context.Context) {
 	isNews := false
 	report := &fsm.ReportFolder{Bot: s.o.Settings.Bot, Node: s.o.Cluster.Self(), Folder: s.found}
 	s.o.Cluster.View(func(state *fsm.State) {
-		report.IsShared = s.isShared && state.Allows(fsm.KindChangeFoundPaths)
+		report.IsShared = s.isShared && state.Allows(new(fsm.ChangeFoundPaths))
 		isNews = state.LacksReport(report)
 	})
 	if isNews {
