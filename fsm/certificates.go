@@ -169,7 +169,7 @@ func (s *State) Transplant(now *State) {
 			b.Budget = cmp.Or(had.Budget, b.Budget) // session starts that were used since the backup stay used
 			b.Files.BackedUp = had.Files.BackedUp
 			b.Files.keepSavedOf(&had.Files)
-			b.Files.Unnamed.keepOn(had.Files.Unnamed.Node, had.Files.Unnamed.Local)
+			b.Files.keepUnnamedOf(&had.Files)
 		}
 	}
 	s.trust = now.trust

@@ -1,6 +1,7 @@
 package fsm
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
@@ -56,6 +57,16 @@ func (u *Unnamed) decline(paths []string) {
 	u.handOver(paths)
 	u.Declined = fileset.Roots(u.Declined, paths)
 	u.keepOn(u.Node, fileset.Uncovered(paths, u.Local))
+}
+
+// keepUnnamedOf is for the files of a backup that replace the present ones. A path that was found since the backup
+// stays as it is on the worker's last node, which finds it again.
+func (f *Files) keepUnnamedOf(present *Files) {
+	isKnown := func(path string) bool { return fileset.Overlaps(f.Paths, path) || present.Set.Get(path) == nil }
+	newer := slices.DeleteFunc(slices.Clone(present.Unnamed.Found), isKnown)
+	if node := cmp.Or(present.Unnamed.Node, present.Node); node != "" {
+		f.Unnamed.keepOn(node, fileset.Roots(present.Unnamed.Local, newer))
+	}
 }
 
 // runsAt reports whether a copy or an exec has been started at a node.

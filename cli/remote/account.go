@@ -29,7 +29,7 @@ func mayReachOtherAccount(to Target) bool {
 
 // clientForAccount returns an HTTP client that sends nothing to a port unless that belongs to the user, to root, to
 // the account of botnode's service, or to the named account.
-func clientForAccount(named string) *http.Client {
+func clientForAccount(named string, hasToken bool) *http.Client {
 	dial := func(ctx context.Context, network, addr string) (net.Conn, error) {
 		c, err := new(net.Dialer).DialContext(ctx, network, addr)
 		if err != nil {
@@ -44,11 +44,13 @@ func clientForAccount(named string) *http.Client {
 		if !isOther {
 			return nil, err
 		}
-		return nil, errs.WithHint(
-			fmt.Errorf("%w at %s: the account %s listens there, so nothing was sent", errs.ErrUnreachable, addr,
-				other.Account),
-			"if your node runs under that account, set BOTNODE_HTTP_ACCOUNT="+other.Account+"; "+
-				access.HintOtherAccount)
+		hint := "if your node runs under that account, set BOTNODE_HTTP_ACCOUNT=" + other.Account
+		if !hasToken {
+			hint += "; " + access.HintOtherAccount
+		}
+		err = fmt.Errorf("%w at %s: the account %s listens there, so nothing was sent",
+			errs.ErrUnreachable, addr, other.Account)
+		return nil, errs.WithHint(err, hint)
 	}
 	return &http.Client{Transport: outbound.NewTransport(outbound.Defaults(dial))}
 }

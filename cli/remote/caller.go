@@ -55,7 +55,7 @@ func (a *Caller) Client(ctx context.Context, to Target) (c *api.Client, release 
 			return nil, nil, err
 		}
 	} else if !a.HasOwnNetwork && mayReachOtherAccount(to) {
-		c.HTTP = clientForAccount(input.Text(fs, "http-account"))
+		c.HTTP = clientForAccount(input.Text(fs, "http-account"), to.Token != "")
 		release = c.HTTP.CloseIdleConnections
 	}
 	c.HTTP = notingStale(a.Printer, c.HTTP)

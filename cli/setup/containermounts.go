@@ -183,7 +183,8 @@ func (d *dockerProject) checkWritten(c *container, written []string) {
 			step = fmt.Sprintf("run `%s%s/` there", copyOut, shellword.Quote(path.Dir(path.Join(d.folder, at))))
 		}
 		d.ask(question{
-			what: fmt.Sprintf("%s has written %s outside of its mounts, so that only the container has it", d.bot, name),
+			what: fmt.Sprintf("%s has written %s outside of its mounts, so that only the container has it",
+				d.bot, name),
 			cure: "after the old bot's stop, " + step, accept: name, leave: at, afterStop: step,
 		})
 	}

@@ -267,7 +267,9 @@ func (o *oracle) apply(c command) fsm.Result {
 
 func (o *oracle) judge(c command, pre, post observation) {
 	s := o.s
-	if c.gen != pre.gen && fsm.KindOf(c.cmd) != fsm.KindOf(new(fsm.Renew)) && fsm.KindOf(c.cmd) != fsm.KindOf(new(fsm.Init)) {
+	_, isRenew := c.cmd.(*fsm.Renew)
+	_, isInit := c.cmd.(*fsm.Init)
+	if c.gen != pre.gen && !isRenew && !isInit {
 		s.fail("I4", "%T of generation %d took effect in generation %d", c.cmd, c.gen, pre.gen)
 	}
 	if pre.known && post.sh.Epoch < pre.sh.Epoch {

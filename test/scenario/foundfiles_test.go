@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/testkit/simtest"
@@ -222,5 +223,46 @@ func TestABackupWithUnknownFilesIsRefusedBeforehand(t *testing.T) {
 		if b.starts.Load() != starts || b.Bot().Worker.Node != "robert" {
 			t.Error("the bot was disturbed")
 		}
+	})
+}
+
+func TestAFileThatIsNewerThanARestoredBackupStaysReplicated(t *testing.T) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
+		b := newWritingBot(t)
+		b.write("robert", "warns.json", "[1]")
+		b.awaitReplicated("warns.json")
+		file := b.at("robert", "state.backup")
+		b.OK("mike", "backup", "save", file)
+		b.write("robert", "later.json", "[2]")
+		b.awaitReplicated("later.json", "warns.json")
+
+		b.OK("joe", "backup", "restore", file, "--yes")
+		b.OK("joe", "wait", "--for", "worker")
+		b.awaitReplicated("later.json", "warns.json")
+		b.Kill9("robert")
+		b.awaitWorker("another node", func(w *api.Worker) bool { return w.Node != "robert" && w.Node != "" })
+		b.OK("joe", "wait", "--for", "worker")
+		b.has(b.Bot().Worker.Node, "later.json", "[2]")
+	})
+}
+
+func TestAFileThatIsCreatedWithoutAMajorityIsReplicatedLater(t *testing.T) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
+		b := newWritingBot(t)
+		b.write("robert", "warns.json", "[1]")
+		b.awaitReplicated("warns.json")
+		b.Term("joe")
+		b.Term("mike")
+		b.idleFor(10 * time.Second)
+		b.write("robert", "save.json", "[2]")
+		b.Must(os.Chtimes(b.at("robert", "save.json"), time.Now(), time.Now())) // the disk's clock is ahead of the test's
+		b.Term("robert")
+		for _, id := range []string{"joe", "mike", "robert"} {
+			b.Restart(id)
+		}
+		b.WaitReady()
+		b.awaitReplicated("save.json", "warns.json")
 	})
 }

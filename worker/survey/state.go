@@ -275,12 +275,15 @@ func (p *proven) load(dataDir string) {
 
 // add adds files to the list, drops those that are gone or replicated by now, and returns the whole list.
 func (p *proven) add(f *folder, names []string) []string {
-	files := f.stateFiles(slices.Concat(p.files, names))
+	p.set(f.stateFiles(slices.Concat(p.files, names)))
+	return p.files
+}
+
+func (p *proven) set(files []string) {
 	files = files[:min(len(files), fsm.MaxStateFiles)]
 	if !slices.Equal(files, p.files) && p.dataDir != "" {
 		raw, _ := json.Marshal(files)
 		_ = durable.WriteFile(p.dataDir, ProvenFile, raw) // at worst the files have to be found again
 	}
 	p.files = files
-	return files
 }

@@ -115,10 +115,18 @@ func (s *Survey) Report(ctx context.Context) {
 		report.IsShared = s.isShared && state.Allows(new(fsm.ChangeFoundPaths))
 		isNews = state.LacksReport(report)
 	})
-	if isNews {
-		s.propose(ctx, report)
+	if isNews && !s.propose(ctx, report) {
+		s.remember()
 	}
 	s.checkDisk(ctx)
+}
+
+// remember keeps on the disk what the cluster couldn't be told, as when the bot saves a new file at its exit and the
+// majority is gone. After a restart of the node, nothing else would show that the bot has written that file.
+func (s *Survey) remember() {
+	s.looking.Lock()
+	defer s.looking.Unlock()
+	s.proven.set(slices.Compact(slices.Sorted(slices.Values(slices.Concat(s.proven.files, s.written)))))
 }
 
 // settled returns the paths whose files the cluster replicates, and those that an operator doesn't want replicated.

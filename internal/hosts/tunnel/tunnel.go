@@ -35,8 +35,8 @@ const stayFor = 3 * time.Second
 type Tunnel struct {
 	transport *http.Transport
 	dial      func(context.Context, ssh.Host, string) net.Conn
-	check     func(context.Context, Node, <-chan struct{}) error // checkAccount, or a test's
-	life      context.Context                                    //nolint:containedctx // connections outlive the requests that have opened them
+	check     func(context.Context, Node, <-chan struct{}) error
+	life      context.Context //nolint:containedctx // connections outlive the requests that have opened them
 	close     context.CancelFunc
 
 	mu    sync.Mutex // guards nodes

@@ -38,7 +38,8 @@ const (
 // HintOtherAccount says how an account other than the node's gets in.
 const HintOtherAccount = "without a token, only the node's own account and root get in. " +
 	"One of them can run `botnode admin-token create ops --right admin --out ops-token`, " +
-	"and then create a token for each other account. Prometheus needs no token at the node's --metrics-addr"
+	"set BOTNODE_ADMIN_TOKEN_FILE=ops-token from then on, and create a token for each other account. " +
+	"Prometheus needs no token at the node's --metrics-addr"
 
 // adminRightNames are the names of the rights, as operators write them.
 var adminRightNames = [...]string{AdminRead: "read", AdminOperate: "operator", AdminAll: "admin", AdminDeploy: "deploy"}
