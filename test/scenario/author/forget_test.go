@@ -70,12 +70,18 @@ func TestForgetTheRecipientOfADM(t *testing.T) {
 	})
 }
 
-// plainState returns a snapshot of the replicated state, unpacked.
+// plainState returns the replicated state: a backup, unpacked, and the finished events, which that lacks.
 func (b *whyBed) plainState() []byte {
 	b.t.Helper()
 	var backup bytes.Buffer
 	must(b.t, b.Node("joe").Admin().Backups.SaveSnapshot(b.ctx, &backup))
 	payload, err := backupfile.NewReader(&backup, nil)
 	must(b.t, err)
-	return datadir.Unpack(b.t, payload)
+	state := datadir.Unpack(b.t, payload)
+	b.Node("joe").View(func(s *fsm.State) {
+		for e := range s.Bot("default").RetainedFrom(0) {
+			state = append(append(state, e.Raw...), e.Before...)
+		}
+	})
+	return state
 }
