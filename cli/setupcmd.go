@@ -303,6 +303,7 @@ func (a *app) runThrough(ctx context.Context, c *api.Client, args []string, inpu
 	}, a.Env)
 	inner := newApp(o)
 	inner.HTTP = c.HTTP
+	inner.HasOwnNetwork = true
 	inner.IsForSetup = true
 	return inner.root.ExecuteContext(ctx)
 }

@@ -31,7 +31,7 @@ type Caller struct {
 	Flags   func() *pflag.FlagSet // the global flags
 	HTTP    *http.Client
 	Target  Target // set when the command begins
-	// HasOwnNetwork says that HTTP doesn't use the machine's sockets.
+	// HasOwnNetwork says that HTTP doesn't dial this machine's ports, as when it is setup's tunnel.
 	HasOwnNetwork bool
 	// IsForSetup marks a deploy that `botnode setup` runs.
 	IsForSetup bool

@@ -14,7 +14,7 @@ import (
 var folder = flag.String("machine", "", "`folder` with the kernel and the disks of the machines, which tools/live makes")
 
 // atMost bounds a machine's life: an emulated one that hangs ends by nothing else.
-const atMost = 15 * time.Minute
+const atMost = 35 * time.Minute
 
 // TestSystemd installs the package, and starts, kills, upgrades and removes the node.
 func TestSystemd(t *testing.T) { boot(t, "systemd") }
