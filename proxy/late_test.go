@@ -272,33 +272,6 @@ func TestLateAnswerUnderAnotherEvent(t *testing.T) {
 	})
 }
 
-// Without botnode a modal may come until the three seconds are over.
-func TestFirstUseOfACommandHasAllItsTime(t *testing.T) {
-	o := deferringWorker
-	o.isFirstUse = true
-	onLateBed(t, "a slow modal", o, func(l *lateBed) {
-		l.use("command")
-		l.pass(2800 * time.Millisecond)
-		l.answer("open:form")
-	})
-	onLateBed(t, "a slow message is deferred the next time", o, func(l *lateBed) {
-		l.use("command")
-		l.pass(tooLate)
-		l.wantRefused("(reply:a)", rest.CodeUnknownInteraction)
-		l.finish()
-		l.use("command")
-		l.pass(tooLate)
-		l.answer("(reply:b)")
-		l.wantShown("(b)")
-	})
-	onLateBed(t, "its node is cut off", o, func(l *lateBed) {
-		l.use("command")
-		l.nodes[0].setAway("cut off")
-		l.pass(tooLate)
-		l.nodes[1].View(func(s *fsm.State) { l.want("the deferrals", s.Bot(bedBot).Deferred, uint64(1)) })
-	})
-}
-
 func TestTracesOfADeferral(t *testing.T) {
 	onLateBed(t, "a repair", deferringWorker, func(l *lateBed) {
 		l.use("command")

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -59,8 +58,6 @@ type lateOptions struct {
 	// A request takes so much longer to reach Discord, and an event to reach the nodes.
 	requestDelay, eventDelay        time.Duration
 	unnamedMetadata, noExternalApps bool
-	// isFirstUse means that the slash command has never answered.
-	isFirstUse bool
 }
 
 var (
@@ -94,10 +91,6 @@ func onLateBed(t *testing.T, name string, o lateOptions, test func(*lateBed)) {
 				wait.Until(t, "the settings", func() bool {
 					return o.rules != 0 || l.node.worker().Defers == o.settings.Defer
 				})
-			}
-			if !o.isFirstUse {
-				command := deferral.Parse([]byte(`{"type":2,"data":{"name":"x"}}`)).Command
-				l.must(&fsm.AddHistory{Bot: bedBot, Command: command, History: deferral.SentMessage})
 			}
 			test(l)
 		})
@@ -146,9 +139,6 @@ func (l *lateBed) addFaulty(n *bedNode) {
 	f.transport = trip
 	n.server = l.serve(Options{
 		Listener: l.listener(), LocalSecret: bedSecret, Backend: f, Stories: &n.stories, Errors: &n.errors,
-		IsLinked: func(peer fsm.NodeRef) bool {
-			return slices.ContainsFunc(l.nodes, func(n *bedNode) bool { return n.self == peer && n.Fresh() })
-		},
 	})
 	l.faulty = append(l.faulty, f)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/testworker"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -117,8 +118,11 @@ func TestCommandsWithoutAnAnswerAreListed(t *testing.T) {
 	t.Parallel()
 	simtest.Run(t, func(t *testing.T) {
 		c := clusterWithWorker(t, idleBot, nil)
-		_, err := c.Sim.Interact(sim.Interact{Name: "pay"}) // it has never answered, so Discord tells its user
+		command, err := c.Sim.Interact(sim.Interact{Name: "pay"})
 		c.Must(err)
+		if notice, err := command.Answer(t.Context()); err != nil || notice.Content != deferral.Unanswered {
+			t.Errorf("the user sees %q: %v", notice.Content, err)
+		}
 		c.outputMatches("joe", `pay .*The bot gave no answer`, "errors")
 
 		ids := c.Alive()

@@ -4,16 +4,12 @@ package scenario
 
 import (
 	"errors"
-	"fmt"
-	"net/http"
 	"regexp"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/discord/sim"
-	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/internal/testkit/simtest"
 	"github.com/botnode/botnode/internal/testkit/testworker"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -31,27 +27,16 @@ func (c *cluster) statusMatches(id, pattern string) {
 func TestStatusNamesAWorkersCommandThatHangs(t *testing.T) {
 	t.Parallel()
 	simtest.Run(t, func(t *testing.T) {
-		var hasAnswered atomic.Bool // no node defers a command that has never answered
 		script := func(p *testworker.Process) {
 			p.Serve(discord.IntentGuilds, func(e *testworker.Event) error {
-				if e.Type != discord.EventInteractionCreate {
-					return nil
-				}
-				if hasAnswered.Swap(true) {
+				if e.Type == discord.EventInteractionCreate {
 					p.Sleep(40 * time.Second)
-					return nil
 				}
-				in := deferral.Parse(e.Data)
-				answer := map[string]any{"type": deferral.Message, "data": map[string]any{"content": "done"}}
-				return p.Request(e, http.MethodPost, fmt.Sprintf("/interactions/%d/%s/callback", in.ID, in.Token), answer)
+				return nil
 			})
 		}
 		c := clusterWithWorker(t, script, nil)
 		other := c.Other(c.Bot().Worker.Node)
-		first, err := c.Sim.Interact(sim.Interact{Name: "report"})
-		c.Must(err)
-		_, err = first.Callback(t.Context())
-		c.Must(err)
 		for range 2 {
 			_, err := c.Sim.Interact(sim.Interact{Name: "report"})
 			c.Must(err)

@@ -382,14 +382,7 @@ func (d deferrer) deferAfter(in *Interaction) (limit, least time.Duration, neede
 	mayWait := in.Kind == origin.Command || replaysAll(replay) || d.list.defersForClients
 	isForm := in.Kind == origin.Modal
 	isOwnForm := isForm && runsHere && in.run.copy.worksOnOwnForm(in)
-	// A command that has never answered may be about to open a modal. Unless it has waited, it has all three seconds.
-	isFirstUse := in.Kind == origin.Command && d.bot.History(in.Command) == 0 && !d.list.defersForClients
-	isOnTimeHere := runsHere && !in.run.isLateCommand && !in.run.again && d.slowCommit() == 0
-	hasBegunElsewhere := runsElsewhere && d.host.isAlive(run.Node) &&
-		d.bot.AwaitsFirstAnswerElsewhere(in.Pos, d.host.Self)
 	switch {
-	case isFirstUse && (isOnTimeHere || hasBegunElsewhere):
-		return 0, 0, false
 	case isForm && !isOwnForm && !mayWait:
 		return 0, 0, false
 	case runsHere && in.run.copy.events.anyRunning((*Event).isBacklog):

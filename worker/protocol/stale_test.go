@@ -94,8 +94,6 @@ func TestSlowAnswerIsDeferredWithoutAnAddon(t *testing.T) {
 		p := r.loginWithoutAddon()
 		p.pass(time.Second)
 		r.commitWith(discord.EventInteractionCreate, r.now, `"application_id":"7","token":"t",`+fields)
-		p.pass(time.Millisecond)
-		r.rememberMessage()
 		p.pass(staleAfter)
 		r.m.View(func(_ uint64, s *fsm.State) {
 			if record := s.Bot("default").Deferral(fsm.DeferralName("t")); record.Type == 0 || len(r.began) != 1 {
