@@ -24,7 +24,8 @@ import (
 // speak to anybody's node, as long as it has no token to lose.
 func mayReachOtherAccount(to Target) bool {
 	address, err := url.Parse("http://" + strings.TrimPrefix(to.URL, "http://"))
-	return err == nil && admin.Loopback(address.Hostname()) && (to.Token != "" || os.Geteuid() != 0)
+	isRootWithoutToken := to.Token == "" && os.Geteuid() == 0
+	return err == nil && admin.Loopback(address.Hostname()) && !isRootWithoutToken
 }
 
 // clientForAccount returns an HTTP client that sends nothing to a port unless that belongs to the user, to root, to
@@ -37,7 +38,8 @@ func clientForAccount(named string, hasToken bool) *http.Client {
 		}
 		err = sockowner.CheckListener(c)
 		other, isOther := errors.AsType[*sockowner.OtherError](err)
-		if err == nil || isOther && (other.Account == named || instance.IsName(other.Account)) {
+		isTrusted := isOther && (other.Account == named || instance.IsName(other.Account))
+		if err == nil || isTrusted {
 			return c, nil
 		}
 		_ = c.Close()

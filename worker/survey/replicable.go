@@ -43,9 +43,12 @@ func (s *Survey) Replicable() []string {
 // hasOnly reports whether all files at and below a name in a folder are regular, and pass a test.
 func hasOnly(dir, top string, passes func(name string) bool) bool {
 	return nil == fs.WalkDir(os.DirFS(dir), top, func(name string, e fs.DirEntry, err error) error {
-		if err == nil && !e.IsDir() && (!e.Type().IsRegular() || !passes(name)) {
+		if err != nil || e.IsDir() {
+			return err
+		}
+		if !e.Type().IsRegular() || !passes(name) {
 			return fs.ErrExist
 		}
-		return err
+		return nil
 	})
 }

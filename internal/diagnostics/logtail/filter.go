@@ -41,8 +41,9 @@ func (f filter) Write(entry zapcore.Entry, fields []zapcore.Field) error {
 	isAboutBotsCode := has("handler", "hook", "job")
 	kept := slices.Clone(fields)
 	for i, field := range kept {
+		isBotsError := field.Key == "error" && isAboutBotsCode
 		switch {
-		case field.Key == "panic" || field.Key == "custom_id" || field.Key == "error" && isAboutBotsCode:
+		case field.Key == "panic" || field.Key == "custom_id" || isBotsError:
 			kept[i] = zap.String(field.Key, LeftOut)
 		case field.Type == zapcore.StringType:
 			kept[i].String = errpattern.WithoutOutput(field.String, LeftOut)
