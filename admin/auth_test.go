@@ -81,8 +81,8 @@ func TestRightsOfRoutes(t *testing.T) {
 	secret := map[string]bool{"GET /snapshot": true, "GET /tls/backup-key": true, "GET /shards/{id}/state": true, "GET /events": true,
 		"GET /debug/bundle": true, "GET /debug/pprof/{profile}": true, "GET /releases/sums": true, "GET /files/archive": true,
 		"GET /files/sums": true, "GET /files/restore": true, "GET /logs": true, "GET /exec/{node}/{id}/output": true,
-		"GET /backups": true, "GET /backups/{name}": true}
-	admin := regexp.MustCompile(`^(POST|DELETE) /(client-keys|join-tokens|admin-tokens|tls|bot-token|leave|restore)|^\w+ /backups|^POST /files/|^GET /files/(archive|restore)|^DELETE /nodes/\{id\}$`)
+		"GET /files/history/archive": true, "GET /backups": true, "GET /backups/{name}": true}
+	admin := regexp.MustCompile(`^(POST|DELETE) /(client-keys|join-tokens|admin-tokens|tls|bot-token|leave|restore)|^\w+ /backups|^POST /files/|^GET /files/(archive|restore|history/)|^DELETE /nodes/\{id\}$`)
 	for _, r := range (&Server{}).routes() {
 		reads := strings.HasPrefix(r.pattern, "GET ")
 		switch {

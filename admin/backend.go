@@ -32,6 +32,8 @@ type Backend struct {
 	// Archive and Catalog reach the backups that have been saved.
 	Archive Archive
 	Catalog Catalog
+	// FileHistory has the earlier versions of the workers' files.
+	FileHistory FileHistory
 	// TokenComparer and Programs may be nil.
 	TokenComparer TokenComparer
 	Programs      Programs

@@ -16,6 +16,7 @@ import (
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/workerfiles/versions"
 	"github.com/botnode/botnode/replica"
 )
 
@@ -46,7 +47,7 @@ type fake struct {
 func (f *fake) backend() Backend {
 	return Backend{
 		Replica: f.r, Reporter: f, Member: f, Nodes: f, Placer: f, Sessions: f, Accounts: f, Secrets: f, Tokens: f, Backups: f,
-		Builds:   f,
+		Builds: f, FileHistory: f,
 		Upgrades: f, Bots: f, Origins: f, History: f, Errors: f, Archive: f, Catalog: f,
 	}
 }
@@ -329,6 +330,14 @@ func (f *fake) KeepBackup(_ context.Context, occasion string) (api.Backup, error
 
 func (f *fake) NoteDownload(_ context.Context, name string) error {
 	return f.called("downloaded %s", name)
+}
+
+func (f *fake) DescribeFileHistory(context.Context, string) api.FileHistory {
+	return api.FileHistory{NowMS: 5}
+}
+
+func (f *fake) FilesAt(context.Context, string, api.FileMoment) (versions.Version, error) {
+	return versions.Version{}, nil
 }
 
 func (f *fake) ListBackups(context.Context) (api.BackupList, error) {

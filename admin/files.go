@@ -19,7 +19,8 @@ import (
 // fileRoutes read and change a worker's replicated files, and log who did so.
 type fileRoutes struct {
 	uploader
-	log *zap.Logger
+	history FileHistory
+	log     *zap.Logger
 }
 
 func listFiles(q *request) error {
@@ -88,6 +89,11 @@ func (r fileRoutes) get(q *request) error {
 	}
 	r.log.Info("worker's files read by an operator",
 		zap.String("path", path), zap.String("saved", saved), zap.String("by", q.sender()))
+	return q.sendArchive(set)
+}
+
+// sendArchive answers with files.
+func (q *request) sendArchive(set fileset.Set) error {
 	q.w.Header().Set("Content-Type", "application/gzip")
 	q.w.Header().Set("Cache-Control", "no-store")
 	q.headerSent = true

@@ -52,7 +52,7 @@ func (s *Server) routes() []route {
 	history := historyRoutes{b.History}
 	uploads := newUploader(b.Self)
 	releases := releaseRoutes{uploads, s.log, s.o.WorkerCommand}
-	files := fileRoutes{uploads, s.log}
+	files := fileRoutes{uploads, b.FileHistory, s.log}
 	env := envRoutes{b.TokenComparer, s.log}
 	execs := execRoutes{b.Execs, s.log}
 	return []route{
@@ -133,6 +133,8 @@ func (s *Server) routes() []route {
 		{"GET /files", fsm.AdminRead, listFiles},
 		{"GET /files/sums", fsm.AdminDeploy, unlessHeld(listFileSums)},
 		{"GET /files/archive", fsm.AdminAll, files.get},
+		{"GET /files/history", fsm.AdminRead, files.describeHistory},
+		{"GET /files/history/archive", fsm.AdminAll, files.getFromHistory},
 		{"POST /files", fsm.AdminDeploy, unlessHeld(files.put)},
 		{"GET /files/restore", fsm.AdminAll, unlessHeld(planRestore)},
 		{"POST /files/restore", fsm.AdminAll, unlessHeld(files.restore)},

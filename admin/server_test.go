@@ -207,6 +207,11 @@ func TestRoutes(t *testing.T) {
 		{"POST /v1/files", "", 403, "--right deploy", ""},
 		{"GET /v1/files", "", 200, `"files":[]`, "sync"},
 		{"GET /v1/files/archive?path=x", "", 404, "`botnode files list`", "sync"},
+		{"GET /v1/files/history", "", 200, `"now_ms":5`, ""},
+		{"GET /v1/files/history/archive", "", 400, "either at_ms or before_release", ""},
+		{"GET /v1/files/history/archive?at_ms=1&before_release=1", "", 400, "either at_ms or before_release", ""},
+		{"GET /v1/files/history/archive?at_ms=soon", "", 400, "at_ms must be", ""},
+		{"GET /v1/files/history/archive?at_ms=1&path=x", "", 404, "`botnode files list`", ""},
 		{"POST /v1/files/accept-loss", `{"revision":0}`, 409, "no loss to accept", "ResetFiles"},
 		{"POST /v1/files/add", `{"paths":[]}`, 400, "must have paths", ""},
 		{"POST /v1/files/add", `{"paths":["../x"]}`, 400, "not a path inside", ""},
@@ -335,7 +340,7 @@ func TestRoutes(t *testing.T) {
 func TestEveryRouteIsAsked(t *testing.T) {
 	t.Parallel()
 	s := &Server{}
-	if n := len(s.routes()); n != 123 {
+	if n := len(s.routes()); n != 125 {
 		t.Errorf("%d routes: add the new one to TestRoutes, then here", n)
 	}
 }

@@ -32,11 +32,16 @@ type deployHost struct {
 	start.Host
 	tokenFile string
 	uploads   map[string]bool
+	// lacksHistory makes the node look like one that has no route for the history of files.
+	lacksHistory bool
 }
 
 func (h *deployHost) RoundTrip(r *http.Request) (*http.Response, error) {
 	token, _ := os.ReadFile(h.tokenFile)
 	r.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
+	if h.lacksHistory {
+		r.URL.Path = strings.Replace(r.URL.Path, "/files/history", "/unknown", 1)
+	}
 	res, err := h.Host.RoundTrip(r)
 	if id := r.URL.Query().Get("id"); id != "" && err == nil && !h.uploads[id] {
 		h.uploads[id] = true

@@ -96,9 +96,14 @@ func TestFilesRestoreAndItsUndo(t *testing.T) {
 		b.run("files get data/.env --backup saved-3 --out -", 0, "^KEY=new$")
 		b.run("backup get saved-3", 2, "is no backup", "botnode files restore saved-3")
 		b.run("backup inspect saved-3", 2, "is no backup")
-		b.run("files restore --dry-run 5s", 0, "saved-3 is from", "files get PATH --backup saved-3")
+		b.run("files restore --dry-run 5s", 0, "as in the version of .* already")
+		b.lacksHistory = true
+		b.run("files restore --dry-run 5s", 0, "can't read the history", "taking saved-3, the newest copy before",
+			"saved-3 is from", "files get PATH --backup saved-3")
 		b.run("files restore --dry-run "+time.Now().Format(time.DateTime), 0, "saved-3 is from")
 		b.run("files restore --dry-run "+time.Now().Format(time.TimeOnly)+" data/.env", 0, "saved-3 is from")
+		b.lacksHistory = false
+		b.run("files restore --dry-run 2d", 1, "the history has no files from")
 		b.run("files restore --dry-run 2d", 1, "the oldest is saved-3") // the others have only one file
 		b.run("files restore --dry-run 2d data/bot.db", 1, "the oldest is saved-1")
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"time"
 
 	"github.com/hashicorp/raft"
 )
@@ -23,6 +24,8 @@ type machineFSM struct {
 	committed func()
 	// worked is called after entries were applied; it doesn't block.
 	worked func()
+	// changed is Options.Applied.
+	changed func(at time.Time)
 }
 
 var _ raft.BatchingFSM = (*machineFSM)(nil)
@@ -38,6 +41,7 @@ func (m *machineFSM) ApplyBatch(logs []*raft.Log) []any {
 	for i, l := range logs {
 		if l.Type == raft.LogCommand && len(l.Data) > 0 {
 			out[i] = m.machine.Apply(l.Index, l.Data)
+			m.changed(l.AppendedAt)
 		}
 	}
 	m.applied.advance(logs[len(logs)-1].Index)
@@ -65,6 +69,7 @@ func (m *machineFSM) Restore(r io.ReadCloser) error {
 		}
 		return err
 	}
+	m.changed(time.Time{})
 	m.applied.advance(m.newest())
 	return nil
 }

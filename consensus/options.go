@@ -155,6 +155,10 @@ type Options struct {
 	// snapshot is also due when that estimate has grown by two seconds, or by more after a large snapshot. Effort is
 	// called on any goroutine, and must not block. It may be nil.
 	Effort func() int64
+	// Applied is called after each entry that Machine has applied, with the time at which the leader appended it, and
+	// with the zero time after Machine has restored a snapshot. It is called on the applying goroutine, and must not
+	// block. It may be nil.
+	Applied func(at time.Time)
 	// TrailingBytes is how much log is kept behind a snapshot (default 128 MiB). A node that receives a snapshot
 	// continues from this log, so the log must reach back to the start of the transfer.
 	TrailingBytes int64
@@ -212,6 +216,9 @@ func (o Options) withDefaults() Options {
 	o.CacheBytes = cmp.Or(o.CacheBytes, 4<<20)
 	o.MaxEntryBytes = cmp.Or(o.MaxEntryBytes, 64<<20)
 	o.leastLog = cmp.Or(o.leastLog, 16<<20)
+	if o.Applied == nil {
+		o.Applied = func(time.Time) {}
+	}
 	if o.Effort == nil {
 		o.Effort = func() int64 { return 0 }
 	}

@@ -139,6 +139,7 @@ func (r *Raft) start() error {
 	r.fsm = &machineFSM{
 		machine: r.opts.Machine, applied: applied, newest: r.store.Snapshots.Newest,
 		fatal: r.fatal, running: func() bool { return r.live.Load() != nil }, worked: r.snapshots.noteProgress,
+		changed: r.opts.Applied,
 	}
 	addrs := &addresses{self: r.opts.ID, addr: r.opts.Addr, resolve: r.opts.Resolve, servers: r.Servers}
 	r.wire = newWire(r.opts, r.hlog, addrs, r.replicating, r.follows, r.liveCommit)

@@ -74,6 +74,9 @@ const RulesOutdated = 12
 // RulesOrderedUpdates are the first rules whose nodes all keep the record of a message's announced updates.
 const RulesOrderedUpdates = 13
 
+// RulesFileHistory lets the nodes keep a history of the workers' files, on their disks and in S3.
+const RulesFileHistory = 13
+
 // rulesSettings are the first rules under which a bot's settings override the nodes' flags for workers and alerts.
 const rulesSettings = 10
 

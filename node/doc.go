@@ -28,5 +28,7 @@
 //	logs       keeps what the node's workers print, and merges that of all nodes
 //	why        keeps the stories of events, and explains what became of one
 //
+// Package filehistory is one too: it keeps every second's version of the workers' files, and finds it on any node.
+//
 // Package lab is no part of a node: it runs several in one process, for tests and `botnode dev`.
 package node

@@ -21,22 +21,26 @@ type Memory struct {
 	stories  *recordfile.Memory
 	logs     *recordfile.Memory
 	dataKey  *datakey.Key
+
+	fileHistory *recordfile.Memory
 }
 
 // NewMemory returns the Memory of a node that has never run.
 func NewMemory() *Memory {
 	return &Memory{
 		identity: new(membership.Memory), raft: store.NewMemory(), trust: new(trust.Memory), dataKey: datakey.New(),
-		stories: new(recordfile.Memory), logs: new(recordfile.Memory),
+		stories: new(recordfile.Memory), logs: new(recordfile.Memory), fileHistory: new(recordfile.Memory),
 	}
 }
 
 // Clone returns a copy of what is stored now: what the node would find after a
 // crash. A node that still runs goes on with the original.
 func (m *Memory) Clone() *Memory {
-	// Copy the identity first: an identity that is ahead of its log would look like a lost log.
+	// Copy the identity first: an identity that is ahead of its log would look like a lost log. Nor may the
+	// history of files be ahead of it.
 	return &Memory{
-		identity: m.identity.Clone(), raft: m.raft.Clone(), trust: m.trust.Clone(), dataKey: m.dataKey,
+		fileHistory: m.fileHistory.Clone(),
+		identity:    m.identity.Clone(), raft: m.raft.Clone(), trust: m.trust.Clone(), dataKey: m.dataKey,
 		stories: m.stories.Clone(), logs: m.logs.Clone(),
 	}
 }

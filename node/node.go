@@ -24,6 +24,7 @@ import (
 	"github.com/botnode/botnode/node/clock"
 	"github.com/botnode/botnode/node/cluster"
 	"github.com/botnode/botnode/node/errorlist"
+	"github.com/botnode/botnode/node/filehistory"
 	"github.com/botnode/botnode/node/intents"
 	"github.com/botnode/botnode/node/keys"
 	"github.com/botnode/botnode/node/logs"
@@ -72,6 +73,8 @@ type Node struct {
 	backlog   backlogWatch
 	clock     *clock.Clock
 	member    *cluster.Member
+
+	fileHistory *filehistory.History
 
 	// Reports on the node and the cluster.
 	problems report.Problems
@@ -132,6 +135,9 @@ func New(o Options) (_ *Node, err error) {
 	n.openTracing()
 	n.openBots()
 	n.makeManager()
+	if err := n.openFileHistory(); err != nil {
+		return nil, err
+	}
 	if err := n.openRaft(); err != nil {
 		return nil, err
 	}
@@ -217,7 +223,7 @@ func (n *Node) Start() error {
 		n.bots.FollowConfigs, n.bots.FollowTokens, n.bots.CheckDiscord, n.followEnv, n.watchDisk,
 		eraser.Follow, eraser.FollowAges,
 		n.backups.Run, n.warnIfNotHeld, n.encryptExisting,
-		n.stories.Write, n.stories.FollowBots, n.logs.Write,
+		n.stories.Write, n.stories.FollowBots, n.logs.Write, n.fileHistory.Store.Run,
 		n.errorList.Run, n.reportLastCrash, n.tellOfCrashLoop, n.newAlerter().Run, n.newHeartbeat().Run,
 		n.keys.Follow, n.keys.CloseRemoved, n.tellOfMissingAddrs,
 	} {

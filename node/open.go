@@ -206,6 +206,7 @@ func (n *Node) openRaft() error {
 		Caller:  consensus.CallerFunc(n.callRaft), Resolve: n.peers.Reach,
 		Key: n.dataKey, Encrypt: n.identity.DataKey() != "",
 		Effort:        n.machine.Effort,
+		Applied:       n.fileHistory.Applied,
 		MaxEntryBytes: transport.MaxMessage - forward.Overhead, // what a follower can forward
 		Timeouts:      n.o.Timeouts, Memory: n.o.Memory.log(), Metrics: n.o.Metrics,
 		Logger: n.log.Named("raft"), Fatal: n.fatal().raft,

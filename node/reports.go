@@ -60,6 +60,7 @@ func (n *Node) peerHandlers() map[string]peers.Handler {
 	all[peers.MajorityStopKind] = n.peers.AnswerMajorityStop
 	maps.Copy(all, n.history.Handlers())
 	maps.Copy(all, n.catalog.Handlers())
+	maps.Copy(all, n.fileHistory.Handlers())
 	return all
 }
 
@@ -75,7 +76,7 @@ func (n *Node) Admin() admin.Backend {
 		Placer: shards, Sessions: shards, Accounts: n.bots, Secrets: n.keys, Tokens: n.bots, Backups: n.backups,
 		Upgrades: n.member.Leader(), Bots: n.bots, Origins: n.backups, History: n.history, Flush: n.manager.Flush,
 		Errors: n.errorList, Logs: n.logs, TokenComparer: n.bots, Archive: n.backups, Catalog: n.catalog,
-		Programs: programsView{n}, Builds: programsView{n},
+		Programs: programsView{n}, Builds: programsView{n}, FileHistory: n.fileHistory,
 		Explainer: &why.Explainer{
 			State: n.Replica, Search: n.stories.Search, Status: n.Status, Outages: n.history.Outages, Now: n.Wall,
 			Printed: n.logs.Printed,

@@ -10,6 +10,7 @@ import (
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/storage/durable"
 	"github.com/botnode/botnode/node/backup"
+	"github.com/botnode/botnode/node/filehistory"
 	"github.com/botnode/botnode/node/logs"
 	"github.com/botnode/botnode/node/why"
 )
@@ -68,7 +69,7 @@ func (n *Node) strip(dir string) error {
 	if err := backup.StripEvents(dir, held, n.o.OutsideKeys, n.log); err != nil {
 		return err
 	}
-	for _, name := range []string{why.StoriesDir, logs.Dir} {
+	for _, name := range []string{why.StoriesDir, logs.Dir, filehistory.Dir} {
 		if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
 			return err
 		}

@@ -23,9 +23,10 @@ import (
 // HintBackupList follows the name of a backup that wasn't found.
 const HintBackupList = "`botnode backup list` shows what there is"
 
-// FilesVersion is an earlier version of a worker's files: saved files, or those in a backup.
+// FilesVersion is an earlier version of a worker's files: saved files, those in a backup, or those of a moment.
 type FilesVersion struct {
 	Name string
+	Flag string // with which `botnode files get` reads the same version
 	At   time.Time
 	// List describes the files. Its Paths are those for which set is complete, apart from its LeftOut.
 	List          api.FileList
@@ -47,8 +48,8 @@ func (s *Sources) OpenFiles(ctx context.Context, name string) (*FilesVersion, er
 		return nil, err
 	}
 	v := &FilesVersion{
-		Name: name, At: b.Header.Created, List: filelist.Describe(bot), Set: bot.FilesOutsideMigration(),
-		LastMigration: bot.Releases.LastMigration(),
+		Name: name, Flag: "--backup " + name, At: b.Header.Created, List: filelist.Describe(bot),
+		Set: bot.FilesOutsideMigration(), LastMigration: bot.Releases.LastMigration(),
 	}
 	v.List.LeftOut = bot.Files.LeftOut.OfSet
 	v.List.Count = v.Set.Files()
@@ -99,7 +100,7 @@ func (s *Sources) openSavedFiles(ctx context.Context, name string) (*FilesVersio
 	set, err := ReadArchive(archive)
 	saved := all[i]
 	return &FilesVersion{
-		Name: name, At: savedAt(saved), Set: set, LastMigration: saved.LastMigration,
+		Name: name, Flag: "--backup " + name, At: savedAt(saved), Set: set, LastMigration: saved.LastMigration,
 		List: api.FileList{Paths: saved.Paths, LeftOut: saved.LeftOut, Count: saved.Count, SizeBytes: saved.SizeBytes},
 	}, err
 }
@@ -162,20 +163,6 @@ func JoinDateAndTime(args []string) []string {
 		return args
 	}
 	return slices.Concat([]string{args[0] + " " + args[1]}, args[2:])
-}
-
-// NameOf returns what OpenFiles takes for an argument, which may also be a time. paths are those that are wanted.
-func (s *Sources) NameOf(ctx context.Context, arg string, paths []string) (string, error) {
-	if _, err := os.Lstat(arg); err == nil || isListedName(arg) {
-		return arg, nil
-	}
-	at, isTime := terminal.ParsePastTime(arg)
-	if !isTime {
-		err := terminal.Usagef("%q is no name of a backup, no file, and no time such as 2h or \"2026-03-01 14:30\"",
-			arg)
-		return "", errs.WithHint(err, HintBackupList)
-	}
-	return s.newestBefore(ctx, at, paths)
 }
 
 // newestBefore returns the name of the newest version that isn't newer than a time, and has all of some paths.

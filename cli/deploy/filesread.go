@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"context"
 	"path"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/admin/filelist"
@@ -26,42 +28,54 @@ func (a fileCommands) command() *cobra.Command {
 		a.add(), a.remove(), a.list(), a.get(), a.put(), a.restore(), a.acceptLoss(), a.forgetFiles())
 }
 
-// fileSource reads files from a node, or from a backup.
+// fileSource reads the present files from a node, or an earlier version of them.
 type fileSource struct {
 	*remote.Caller
-	backup, keyFile string
-	set             fileset.Set // the files of the backup; set by list
+	flags               *pflag.FlagSet
+	backup, at, keyFile string
+	beforeRelease       uint64
+	wanted              []string             // the paths that get will be asked for, or none for all
+	earlier             *backup.FilesVersion // set by list; nil for the present files
 }
 
 func (a fileCommands) fileSourceFlags(c *cobra.Command) *fileSource {
-	s := &fileSource{Caller: a.Caller}
+	s := &fileSource{Caller: a.Caller, flags: c.Flags()}
 	c.Flags().StringVar(&s.backup, "backup", "", "read the backup with this `NAME`, or in this file, instead of a node")
+	c.Flags().StringVar(&s.at, "at", "", "take the files as they were at this `TIME`, such as 90s or 14:30:05")
+	c.Flags().Uint64Var(&s.beforeRelease, beforeReleaseFlag, 0, backup.BeforeReleaseUsage)
 	c.Flags().StringVar(&s.keyFile, "key-file", "", backup.KeyFileUsage)
 	return s
 }
 
-func (s *fileSource) list(ctx context.Context, c *api.Client, _ []string) (api.FileList, error) {
-	switch {
-	case s.backup == "" && s.keyFile != "":
-		return api.FileList{}, terminal.Usagef("--key-file needs --backup")
-	case s.backup == "":
+func (s *fileSource) list(ctx context.Context, c *api.Client, _ []string) (list api.FileList, err error) {
+	isUnused := func(flag string) bool { return !s.flags.Changed(flag) }
+	switch used := slices.DeleteFunc([]string{"backup", "at", beforeReleaseFlag}, isUnused); {
+	case len(used) > 1:
+		return list, terminal.Usagef("--%s and --%s each name a version of the files; drop one", used[0], used[1])
+	case s.backup != "":
+		s.earlier, err = backup.NewSources(s.Caller, c, s.keyFile).OpenFiles(ctx, s.backup)
+	case s.flags.Changed("at"):
+		s.earlier, err = backup.NewSources(s.Caller, c, s.keyFile).OpenFilesAt(ctx, s.at, s.wanted)
+	case s.keyFile != "":
+		return list, terminal.Usagef("--key-file needs --backup")
+	case s.flags.Changed(beforeReleaseFlag):
+		s.earlier, err = backup.NewSources(s.Caller, c, "").OpenFilesBefore(ctx, s.beforeRelease, s.wanted)
+	default:
 		ctx, cancel := context.WithTimeout(ctx, remote.ReadTimeout)
 		defer cancel()
 		return c.Files().List(ctx)
 	}
-	v, err := backup.NewSources(s.Caller, c, s.keyFile).OpenFiles(ctx, s.backup)
 	if err != nil {
-		return api.FileList{}, err
+		return list, err
 	}
-	s.set = v.Set
-	v.List.Files = filelist.Of(v.Set)
-	return v.List, nil
+	s.earlier.List.Files = filelist.Of(s.earlier.Set)
+	return s.earlier.List, nil
 }
 
-// get returns the files that name selects. list must have been called before, because list reads the backup.
+// get returns the files that name selects. list must have been called before, because list reads an earlier version.
 func (s *fileSource) get(ctx context.Context, c *api.Client, name string) (fileset.Set, error) {
-	if s.backup != "" {
-		return filelist.Select(s.set, name)
+	if s.earlier != nil {
+		return filelist.Select(s.earlier.Set, name)
 	}
 	archive, err := c.Files().Get(ctx, name)
 	if err != nil {
@@ -103,7 +117,8 @@ func (a fileCommands) get() *cobra.Command {
 		Long: "Copy one consistent version of a file or a folder, readable only by you. " +
 			"A SQLite database comes with its -wal or -journal file: keep them together. " +
 			"Needs the admin right, or a backup.",
-		Example: "  botnode files get data/bot.db\n  botnode files get data --backup monday.backup --out monday",
+		Example: "  botnode files get data/bot.db\n  botnode files get data/bot.db --at 14:30:05 --out old.db\n" +
+			"  botnode files get data --backup monday.backup --out monday",
 	}
 	from := a.fileSourceFlags(c)
 	out := c.Flags().String("out", "",
@@ -124,6 +139,7 @@ func (a fileCommands) get() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		from.wanted = []string{name}
 		list, err := from.list(ctx, client, nil)
 		if err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -26,33 +27,55 @@ import (
 // shownChanges is how many changed files a restore lists.
 const shownChanges = 20
 
+const beforeReleaseFlag = "before-release"
+
 func (a fileCommands) restore() *cobra.Command {
 	c := &cobra.Command{
 		Use: "restore NAME|TIME [PATH]", Short: "Put back the replicated files, or one of them, as they were earlier",
-		Args: func(_ *cobra.Command, args []string) error {
-			if n := len(backup.JoinDateAndTime(args)); n == 0 || n > 2 {
+		Args: func(c *cobra.Command, args []string) error {
+			n := len(backup.JoinDateAndTime(args))
+			if c.Flags().Changed(beforeReleaseFlag) {
+				if n > 1 {
+					return terminal.Usagef("--before-release takes the place of NAME or TIME, so give at most one PATH")
+				}
+				return nil
+			}
+			if n == 0 || n > 2 {
 				return errs.WithHint(terminal.Usagef("expected a backup's NAME or a TIME, and at most one PATH"),
 					backup.HintBackupList)
 			}
 			return nil
 		},
-		Long: "Put back the replicated files from a backup or from saved files, and change nothing else. " +
-			"NAME is from `botnode backup list`, or is a backup's file. " +
-			"A TIME, such as 2h or \"2026-03-01 14:30\", means the newest copy that is at least so old. " +
+		Long: "Put back the replicated files as they were earlier, and change nothing else. " +
+			"A TIME, such as 90s or \"2026-03-01 14:30:05\", means the files of that second, or the newest copy " +
+			"before it if the history lacks it. NAME is from `botnode backup list`, or is a backup's file. " +
+			"--before-release takes the place of both. " +
 			"Files that the bot has made since are removed. PATH limits the restore to one file or folder.\n\n" +
 			"The command shows what would change, and asks. The worker then stops, the cluster saves the files " +
 			"as they are, and the worker starts again. The command prints how to undo it. " +
 			"Exits with 5 if the worker doesn't get ready. Needs the admin right.",
-		Example: "  botnode files restore 2h\n  botnode files restore saved-3 data/bot.db",
+		Example: "  botnode files restore 90s\n  botnode files restore --before-release 8\n" +
+			"  botnode files restore saved-3 data/bot.db",
 	}
 	yes := c.Flags().Bool("yes", false, "skip the confirmation prompt")
 	dryRun := c.Flags().Bool("dry-run", false, "only show what would change")
 	keyFile := c.Flags().String("key-file", "", backup.KeyFileUsage)
+	release := c.Flags().Uint64(beforeReleaseFlag, 0, backup.BeforeReleaseUsage)
 	return following(a.Caller, c, func(ctx context.Context, n *remote.AnyNode, args []string) (any, error) {
 		asker := *a.Caller
 		asker.Printer = n.Printer // keeps the plan and the prompt out of --json
 		r := &filesRestore{Caller: &asker, node: n}
-		if err := r.plan(ctx, backup.JoinDateAndTime(args), *keyFile); err != nil {
+		args = backup.JoinDateAndTime(args)
+		sources := backup.NewSources(r.Caller, &n.Client, *keyFile)
+		open := func(wanted []string) (*backup.FilesVersion, error) {
+			return sources.OpenFilesBefore(ctx, *release, wanted)
+		}
+		if !c.Flags().Changed(beforeReleaseFlag) {
+			name := args[0]
+			args = args[1:]
+			open = func(wanted []string) (*backup.FilesVersion, error) { return sources.OpenFilesOf(ctx, name, wanted) }
+		}
+		if err := r.plan(ctx, args, open); err != nil {
 			return nil, err
 		}
 		if len(r.changes) == 0 {
@@ -102,8 +125,10 @@ func (r *filesRestore) result() any {
 	}
 }
 
-// plan reads the present files and the earlier ones, and finds the changes.
-func (r *filesRestore) plan(ctx context.Context, args []string, keyFile string) error {
+// plan reads the present files and the earlier ones, and finds the changes. args has the PATH, if there is one.
+func (r *filesRestore) plan(
+	ctx context.Context, args []string, open func(wanted []string) (*backup.FilesVersion, error),
+) error {
 	err := r.node.Ask(ctx, func(ctx context.Context, c *api.Client) (err error) {
 		r.now, err = c.Files().PlanRestore(ctx)
 		return err
@@ -117,8 +142,8 @@ func (r *filesRestore) plan(ctx context.Context, args []string, keyFile string) 
 		return errs.WithHint(err, "`botnode exec --stop -- COMMAND` can remove the cause on node "+r.now.Node)
 	}
 	wanted := r.now.Paths
-	if len(args) == 2 {
-		path, err := pack.CleanPath(args[1])
+	if len(args) == 1 {
+		path, err := pack.CleanPath(args[0])
 		if err != nil {
 			return &terminal.UsageError{Err: err}
 		}
@@ -133,18 +158,14 @@ func (r *filesRestore) plan(ctx context.Context, args []string, keyFile string) 
 		}
 		wanted = []string{path}
 	}
-	sources := backup.NewSources(r.Caller, &r.node.Client, keyFile)
-	name, err := sources.NameOf(ctx, args[0], wanted)
-	if err != nil {
-		return err
-	}
-	if r.from, err = sources.OpenFiles(ctx, name); err != nil {
+	if r.from, err = open(wanted); err != nil {
 		return err
 	}
 	r.choose(wanted)
 	if r.put.Len() == 0 {
-		err := fmt.Errorf("%w: %s has no file of %s", errs.ErrRefused, name, terminal.OrDash(terminal.FewPaths(wanted)))
-		return errs.WithHint(err, "`botnode files list --backup "+name+"` shows its files")
+		err := fmt.Errorf("%w: %s has no file of %s", errs.ErrRefused, r.from.Name,
+			terminal.OrDash(terminal.FewPaths(wanted)))
+		return errs.WithHint(err, "`botnode files list "+r.from.Flag+"` shows its files")
 	}
 	r.compare()
 	return cmp.Or(r.checkReplicated(), r.checkLeftOutThen())
@@ -240,8 +261,12 @@ func (r *filesRestore) compare() {
 
 // show prints the changes, and warns of what else the user should know before he agrees.
 func (r *filesRestore) show(ctx context.Context) {
-	r.Printf("%s is from %s, %s ago. These files differ:\n\n",
-		terminal.Visible(r.from.Name), r.from.At.Local().Format(time.DateTime), terminal.AgeText(r.from.At))
+	name := terminal.Visible(r.from.Name)
+	if at := r.from.At.Local().Format(time.DateTime); strings.HasSuffix(r.from.Name, at) {
+		r.Printf("%s is from %s ago. These files differ:\n\n", name, terminal.AgeText(r.from.At))
+	} else {
+		r.Printf("%s is from %s, %s ago. These files differ:\n\n", name, at, terminal.AgeText(r.from.At))
+	}
 	t := terminal.NewTable(r.Style, "path", ">now", ">restored")
 	for _, c := range r.changes[:min(len(r.changes), shownChanges)] {
 		t.Add(c.Path, sizeOrNone(c.Now), sizeOrNone(c.Restored))
@@ -250,10 +275,9 @@ func (r *filesRestore) show(ctx context.Context) {
 	if more := len(r.changes) - shownChanges; more > 0 {
 		r.Printf("and %d more, which --dry-run --json lists\n", more)
 	}
-	r.Printf("to look into one first, run `botnode files get PATH --backup %s --out FILE`\n\n",
-		terminal.Visible(r.from.Name))
+	r.Printf("to look into one first, run `botnode files get PATH %s --out FILE`\n\n", terminal.Visible(r.from.Flag))
 	if why := r.from.List.Unreplicated; why != "" {
-		r.Warnf("these files are older than the backup, because they weren't being replicated: %s\n",
+		r.Warnf("these files are older than that, because they weren't being replicated: %s\n",
 			terminal.Visible(why))
 	}
 	if len(r.links) > 0 {

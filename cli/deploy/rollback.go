@@ -21,7 +21,7 @@ func (a CodeCommands) rollback() *cobra.Command {
 		Use: "rollback [NUMBER]", Short: "Go back to an earlier release", Args: optionally("NUMBER"),
 		Long: "Deploy a release again: by default the earlier one that ran most recently. " +
 			"0 is the code in the nodes' own folders. The bot's files stay as they are, even if a migration has " +
-			"changed them. " +
+			"changed them; the command prints how to put them back. " +
 			"Needs a token with the deploy right, and has the exit codes of `botnode deploy`.",
 	}
 	return deploying(a.Caller, c, func(ctx context.Context, n *remote.AnyNode, args []string) (any, error) {
@@ -52,12 +52,29 @@ func (a CodeCommands) rollback() *cobra.Command {
 			return release.Number > r.number && servedLast
 		})
 		r.tellOfEarlierCommand()
+		left := r.list.Current
 		result, err := r.follow(ctx, 0)
 		if err == nil {
+			r.tellOfWrittenFiles(ctx, left)
 			a.BackUpProject(ctx, &n.Client, n.Printer, api.OccasionRollback) // or a restore would undo the rollback
 		}
 		return result, err
 	})
+}
+
+// tellOfWrittenFiles prints how to undo what a release that no longer serves has done to the replicated files.
+func (r *rollout) tellOfWrittenFiles(ctx context.Context, left uint64) {
+	if left == r.list.Current {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, remote.ReadTimeout)
+	defer cancel()
+	history, _ := r.Client.Files().History(ctx) // the rollback has succeeded all the same
+	if release := backup.FindFileRelease(&history, left); release != nil && release.HasWritten {
+		r.Printf("release %d has written to the bot's files, which stay as they are. To put them back as they were "+
+			"before it, %s, and drop all writes since, run `botnode files restore --before-release %[1]d`\n",
+			left, terminal.TimeAgo(release.AtMS))
+	}
 }
 
 // rollbackTarget returns the number of the release that `botnode rollback` goes back to, where 0 stands for the code in

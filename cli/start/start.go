@@ -25,6 +25,7 @@ import (
 	"github.com/botnode/botnode/membership"
 	"github.com/botnode/botnode/node"
 	"github.com/botnode/botnode/node/backup"
+	"github.com/botnode/botnode/node/filehistory"
 	"github.com/botnode/botnode/node/forget"
 	"github.com/botnode/botnode/node/keys"
 	"github.com/botnode/botnode/node/logs"
@@ -358,6 +359,7 @@ var StateFiles = []string{
 	"wal", "raft.db", "snapshots", "extent", "vote.json", "restoring.json", "recovery.json", "node.json", "founding",
 	trust.FileName, datakey.FileName, redirectFile, crash.FileName, crash.UnreportedFileName, crash.RecentFileName,
 	report.AnsweredFile, report.SeriesFile, why.StoriesDir, logs.Dir, forget.PurgedFile, survey.ProvenFile,
+	filehistory.Dir,
 }
 
 // wipe clears the data directory of a node that has left its cluster. It removes only the files

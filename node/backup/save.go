@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"go.uber.org/zap"
@@ -32,6 +33,20 @@ type Schedule struct {
 	Bucket *offsite.Target
 }
 
+// The reach of a schedule that keeps all backups, or of none, and the longest reach.
+const (
+	defaultReach = 48 * time.Hour
+	maxReach     = 365 * 24 * time.Hour
+)
+
+// Reach returns how far the newest Keep backups go back.
+func (s Schedule) Reach() time.Duration {
+	if s.Keep <= 0 || s.Every <= 0 {
+		return defaultReach
+	}
+	return time.Duration(min(float64(s.Keep)*float64(s.Every), float64(maxReach)))
+}
+
 // saver saves backups when they are due.
 type saver struct {
 	manager *Keeper
@@ -42,6 +57,7 @@ type saver struct {
 	spaceOf     func(dir string) (disk.Space, bool)
 	filesSize   func() uint64 // of the bots' replicated files
 	checkRoomAt time.Time     // when keepRoom is due; owned by run
+	newestSize  atomic.Uint64 // of the newest backup in the directory, as keepRoom has last seen it
 
 	mu     sync.Mutex // guards what follows
 	last   time.Time  // time of the cluster's newest file in the directory

@@ -51,6 +51,26 @@ func leastFree(space disk.Space, filesSize uint64) uint64 {
 	return min(diskReserve+2*filesSize, space.Total/5)
 }
 
+// Spare returns how many bytes the history of the workers' files may still take on the disk of a folder, or a negative
+// number. It leaves more than reserve does, so the history gives way before any backup.
+func (k *Keeper) Spare(dir string) int64 {
+	space, known := disk.SpaceOf(dir)
+	if !known {
+		return math.MaxInt32
+	}
+	var backupSize uint64
+	if k.auto != nil {
+		backupSize = k.auto.newestSize.Load()
+	}
+	return spare(space, k.replicatedSize(), backupSize)
+}
+
+func spare(space disk.Space, filesSize, backupSize uint64) int64 {
+	nextBackup := max(filesSize, backupSize)
+	kept := reserve(space, filesSize, nextBackup) + nextBackup + min(diskReserve, space.Total/harmlessFraction)
+	return int64(space.Free) - int64(kept)
+}
+
 // replicatedSize returns the size of the replicated files of all bots.
 func (k *Keeper) replicatedSize() (size uint64) {
 	k.o.State.View(func(s *fsm.State) {
@@ -243,6 +263,9 @@ func (a *saver) keepRoom() {
 		a.checkRoomAt = time.Now().Add(min(retry, a.o.Every))
 	}
 	files, _ := a.files() // as in thin
+	if len(files) > 0 {
+		a.newestSize.Store(uint64(a.sizeOf(files[0].Name)))
+	}
 	thinned := Thinned(a.o.Dir, a.manager.o.ClusterID())
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -85,6 +85,18 @@ func (d *smallDisk) saveNext(occasion string) string {
 	return f.Name()
 }
 
+func TestTheHistoryGivesWayBeforeABackupDoes(t *testing.T) {
+	for _, total := range []uint64{1 << 30, 20 << 30, 1 << 40} {
+		for _, size := range []uint64{0, 1 << 20, 500 << 20} {
+			space := disk.Space{Total: total}
+			space.Free = reserve(space, size, size) + size // the next backup would use up the reserve
+			if bytes := spare(space, size, size); bytes >= 0 {
+				t.Errorf("%d bytes are spare on a disk of %d, with files of %d", bytes, total, size)
+			}
+		}
+	}
+}
+
 func TestTwoWeeksOfBackupsOnASmallDisk(t *testing.T) {
 	d := newSmallDisk(t)
 	for range 14*24 + 12 {

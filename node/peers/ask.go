@@ -12,6 +12,7 @@ import (
 	"github.com/botnode/botnode/internal/diagnostics/botlog"
 	"github.com/botnode/botnode/internal/diagnostics/story"
 	"github.com/botnode/botnode/internal/operator/errs"
+	"github.com/botnode/botnode/internal/workerfiles/versions"
 	"github.com/botnode/botnode/node/status"
 	"github.com/botnode/botnode/transport"
 )
@@ -38,7 +39,10 @@ type Request struct {
 	Logs  *botlog.Query  `json:"logs,omitempty"`  // logs
 
 	File   string `json:"file,omitempty"`   // backup-piece: the backup's file name
-	Offset int64  `json:"offset,omitempty"` // backup-piece: where the piece begins
+	Offset int64  `json:"offset,omitempty"` // backup-piece, file-piece: where the piece begins
+
+	Bot  string        `json:"bot,omitempty"` // file-spans
+	Span versions.Span `json:"span,omitzero"` // file-piece
 }
 
 // Answer answers a Request. A refusal is an answer, too.
@@ -63,6 +67,9 @@ type Answer struct {
 	Piece     []byte          `json:"piece,omitempty"`  // backup-piece: empty at the end of the file
 	// Thinned, for backups, names those that the node has removed to leave room on its disk.
 	Thinned []string `json:"thinned,omitempty"`
+
+	Spans []versions.Span `json:"spans,omitempty"` // file-spans
+	Next  int64           `json:"next,omitempty"`  // file-piece: the offset of the piece after Piece
 }
 
 // Examination is an api.Examination with the node's clock.

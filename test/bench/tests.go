@@ -29,6 +29,10 @@ func workerTest(part, pattern string, flags ...string) measuringTest {
 	return measuringTest{part, append(command, flags...)}
 }
 
+func packageTest(part, pattern, pkg string) measuringTest {
+	return measuringTest{part, []string{"go", "test", "-v", "-count=1", "-run", pattern, pkg}}
+}
+
 func browserTest(part, pattern string) measuringTest {
 	return measuringTest{part, []string{"go", "-C", "test/browser", "test", "-v", "-count=1", "-run", pattern, "."}}
 }
@@ -43,6 +47,8 @@ var measuringTests = []measuringTest{
 	workerTest("busy", "^TestBusyBotCatchesUp$"),
 	workerTest("silent-node", "^TestRunLeavesASilentNode$/default"),
 	workerTest("files", "^TestFilesOverhead$"),
+	workerTest("history", "^TestCostOfTheHistory$"),
+	packageTest("history-day", "^TestReadingADay$", "./internal/workerfiles/versions"),
 	workerTest("growth", "^TestGrownBot$"),
 	workerTest("files-get", "^TestGetOfManyFiles$"),
 	workerTest("deploy", "^TestDeployOfOneFileIsQuick$"),

@@ -17,8 +17,8 @@ var publicAPI = []string{".", "admin", "admin/api", "botnodesql", "botnodetest",
 
 // nodeComponents are the packages below node. Prefer a file in one of them to another package.
 var nodeComponents = []string{
-	"alert", "backup", "bots", "clock", "cluster", "errorlist", "forget", "intents", "keys", "lab", "logs", "peers",
-	"report", "shardops", "status", "why",
+	"alert", "backup", "bots", "clock", "cluster", "errorlist", "filehistory", "forget", "intents", "keys", "lab",
+	"logs", "peers", "report", "shardops", "status", "why",
 }
 
 // isHelper is true for the packages of internal that know nothing of nodes, shards or the replicated state.

@@ -24,3 +24,19 @@ func (m *Memory) Add(s Set) {
 
 // Bytes returns the bytes of all different blocks so far.
 func (m *Memory) Bytes() int64 { return m.bytes }
+
+// BytesNotIn returns about how much memory s needs beside an earlier version of it. It reads no contents.
+func (s Set) BytesNotIn(earlier Set) (bytes int64) {
+	for i, f := range s.files {
+		if i < len(earlier.files) && earlier.files[i] == f {
+			continue
+		}
+		old := earlier.Contents(f.Path)
+		for n := range f.blocks() {
+			if f.block(n) != old.block(n) {
+				bytes += int64(len(f.block(n).data.Value()))
+			}
+		}
+	}
+	return bytes
+}
