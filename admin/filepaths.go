@@ -95,7 +95,7 @@ func (q *request) bodyPaths() ([]string, error) {
 		return nil, fmt.Errorf("%w: the body must have paths", errs.ErrBadRequest)
 	}
 	for _, path := range body.Paths {
-		if err := fileset.CheckPath(path); err != nil {
+		if err := fileset.CheckPath(strings.TrimPrefix(path, "/")); err != nil { // remove takes a file outside
 			return nil, fmt.Errorf("%w: %w", errs.ErrBadRequest, err)
 		}
 	}
@@ -106,6 +106,11 @@ func (q *request) bodyPaths() ([]string, error) {
 func addPaths(b *fsm.Bot, cmd *fsm.ChangePaths, paths []string) error {
 	if i := slices.IndexFunc(paths, fileset.HasWildcard); i >= 0 {
 		return fmt.Errorf("%w: %w", errs.ErrBadRequest, fileset.PatternError("botnode files add", paths[i]))
+	}
+	for _, path := range paths {
+		if err := fileset.CheckPath(path); err != nil {
+			return fmt.Errorf("%w: %w", errs.ErrBadRequest, err)
+		}
 	}
 	for _, leftOut := range cmd.OldLeftOut {
 		if slices.Contains(paths, leftOut) {
@@ -125,7 +130,7 @@ func addPaths(b *fsm.Bot, cmd *fsm.ChangePaths, paths []string) error {
 // removePaths leaves out those of the paths that are inside a folder which stays replicated. It also takes the state
 // files, which aren't replicated yet.
 func removePaths(b *fsm.Bot, cmd *fsm.ChangePaths, paths []string) error {
-	known := slices.Concat(cmd.Old, b.Files.Unnamed.Local, b.Files.Unnamed.Declined)
+	known := slices.Concat(cmd.Old, b.Files.Unnamed.Local, b.Files.Unnamed.Declined, b.Files.Unnamed.Ties.Outside)
 	for _, n := range b.WorkerNodes() {
 		known = append(known, n.WrittenFiles()...)
 	}

@@ -160,7 +160,7 @@ func (t *Trust) changed() {
 // states, so that no number that a client holds is reused.
 func (s *State) Transplant(now *State) {
 	for _, b := range s.botsAndRemoved() {
-		b.Files.Unnamed.keepOn("", nil) // the backup's node may be gone, or belong to another cluster
+		b.Files.Unnamed.untie() // the backup's node may be gone, or belong to another cluster
 		b.Files.BackedUp = nil
 		if had := cmp.Or(now.bots[b.Name], now.removed[b.Name]); had != nil {
 			b.LastPos = max(b.LastPos, had.LastPos)

@@ -120,6 +120,7 @@ var commandTable = []*commandRow{
 	rowOf[ChangePaths](124, RulesClusterPaths),
 	rowOf[ReportFileLimits](125, RulesClusterPaths),
 	rowOf[ChangeFoundPaths](147, rulesFoundFiles),
+	rowOf[ReportTies](164, rulesFoundFiles),
 
 	// The earlier versions of a worker's files.
 	rowOf[AgeSavedFiles](89, RulesSavedFiles),

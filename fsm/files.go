@@ -50,6 +50,9 @@ func (f *Files) obstacle(n *WorkerNode) (ObstacleKind, string) {
 	if u := &f.Unnamed; len(u.Local) > 0 && n.Node.ID != u.Node {
 		return LacksWrites, "only node " + u.Node + " has " + u.Local[0] + ", which isn't replicated"
 	}
+	if why := f.Unnamed.Ties.KeepsFrom(n.Node.ID); why != "" {
+		return LacksWrites, why
+	}
 	if f.hasClusterPaths() {
 		return f.clusterPathsObstacle(n)
 	}
@@ -205,10 +208,10 @@ func (c *ResetFiles) apply(s *State) Result {
 			f.PutRev++ // tells the nodes that the next files don't descend from theirs
 		case f.awaitsFirstCut(), awaitsNewPath:
 			f.Node = ""
-		case f.Unreplicated == "" && len(f.Unnamed.Local) == 0:
+		case f.Unreplicated == "" && len(f.Unnamed.Local) == 0 && len(f.Unnamed.Ties.Nodes) == 0:
 			return refused("the files are replicated, so there is no loss to accept")
 		}
-		f.Unnamed.keepOn("", nil)
+		f.Unnamed.untie()
 		f.Claim = 0
 		f.Unreplicated = ""
 		f.Rev++

@@ -23,6 +23,7 @@ type Unnamed struct {
 	// Local are the state files that only the node with the id Node has. They outlast that node's process.
 	Local []string
 	Node  string
+	Ties  Ties
 }
 
 func (u *Unnamed) wire(x codec) {
@@ -30,6 +31,7 @@ func (u *Unnamed) wire(x codec) {
 	x.strings(&u.Declined)
 	x.strings(&u.Local)
 	x.string(&u.Node)
+	u.Ties.wire(x)
 }
 
 // keepOn replaces the files that only one node has.
@@ -39,6 +41,12 @@ func (u *Unnamed) keepOn(node string, paths []string) {
 	if len(paths) > 0 {
 		u.Node = node
 	}
+}
+
+// untie lets the worker start on any node.
+func (u *Unnamed) untie() {
+	u.keepOn("", nil)
+	u.Ties = Ties{}
 }
 
 // handOver makes the found paths the operator's, if they overlap some paths that he has decided about.
@@ -57,11 +65,13 @@ func (u *Unnamed) decline(paths []string) {
 	u.handOver(paths)
 	u.Declined = fileset.Roots(u.Declined, paths)
 	u.keepOn(u.Node, fileset.Uncovered(paths, u.Local))
+	u.Ties.decline(paths)
 }
 
 // keepUnnamedOf is for the files of a backup that replace the present ones. A path that was found since the backup
 // stays as it is on the worker's last node, which finds it again.
 func (f *Files) keepUnnamedOf(present *Files) {
+	f.Unnamed.Ties = present.Unnamed.Ties
 	isKnown := func(path string) bool { return fileset.Overlaps(f.Paths, path) || present.Set.Get(path) == nil }
 	newer := slices.DeleteFunc(slices.Clone(present.Unnamed.Found), isKnown)
 	if node := cmp.Or(present.Unnamed.Node, present.Node); node != "" {
@@ -87,7 +97,9 @@ func (w *Worker) usesSeveralNodes() bool {
 // that list, since the node's files are those of an earlier run.
 func (s *State) localFilesAfter(b *Bot, c *ReportFolder) (paths []string, counts bool) {
 	f := &b.Files
-	if !s.hasRules(rulesFoundFiles) || (f.Unnamed.Node != c.Node.ID && !b.runsAt(c.Node)) {
+	hasLastSave := f.Unnamed.Ties.OutlastsMajority && slices.Contains(f.Unnamed.Ties.Nodes, c.Node.ID)
+	hasNewestFiles := f.Unnamed.Node == c.Node.ID || b.runsAt(c.Node) || hasLastSave
+	if !s.hasRules(rulesFoundFiles) || !hasNewestFiles {
 		return nil, false
 	}
 	if c.IsShared || b.usesSeveralNodes() {

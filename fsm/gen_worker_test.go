@@ -281,6 +281,7 @@ func (g *gen) files(b *Bot, cp Copy) Command {
 		&EndExec{exec, "failure"[:g.n("failure", 0, 1)]},
 		&ReportFolder{b.Name, cp.Node, Folder{"code", []string{"data", "found"}[:g.n("state files", 1, 2)]}, false},
 		&ReportFolder{b.Name, cp.Node, Folder{"code", dataPaths}, true},
+		&ReportTies{b.Name, cp.Node, []string{"/a", "/b"}[:g.n("outside", 0, 2)], g.n("majority stops", 0, 1) == 1},
 		&ChangeFoundPaths{b.Name, cp.Node, g.near(b.Files.Rev), []string{"found"}, nil},
 		&ChangeFoundPaths{b.Name, cp.Node, g.near(b.Files.Rev), nil, b.Files.Unnamed.Found},
 	})

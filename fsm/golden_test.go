@@ -144,6 +144,7 @@ func samples() map[Kind]Command {
 		&ClaimFiles{Bot: "b", Node: joe, Rev: 1, Claim: 2, Unreplicated: "u"},
 		&ResetFiles{Bot: "b", Rev: 2, Forget: true},
 		&ChangeFoundPaths{Bot: "b", Node: joe, Rev: 1, Add: dataPaths, Drop: []string{"a"}},
+		&ReportTies{Bot: "b", Node: joe, Outside: []string{"/a"}, MajorityStops: true},
 		&NoteFiles{Bot: "b", Fingerprint: "f"},
 		&ChangePaths{Bot: "b", Old: dataPaths, New: []string{"a", "b"}},
 		&ReturnWorker{"b", RecentMoves{joe, 1, 2}},

@@ -237,7 +237,7 @@ func retainsBytes(cmd Command) bool {
 		return false
 	case *SetUpWorker, *ReportFolder, *ReportInstall, *WriteFiles, *ClaimFiles, *ResetFiles, *Rollback, *EndTrial,
 		*ChangePaths, *ReportFileLimits, *ReportDisk, *ChangeEnv, *SetPlainNames, *LaunchPart, *JudgeCanary,
-		*AgeSavedFiles, *ChangeFoundPaths, *NoteFiles:
+		*AgeSavedFiles, *ChangeFoundPaths, *ReportTies, *NoteFiles:
 		return false
 	case *Done:
 		return len(cmd.Writes) > 0

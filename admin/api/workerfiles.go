@@ -48,6 +48,8 @@ type WorkerFolder struct {
 	Code string `json:"code,omitempty"`
 	// StateFiles are files that the program writes outside of --files.
 	StateFiles []string `json:"state_files,omitempty"`
+	// LacksOutside are files that the program has written outside of its folder, if this node lacks one of them.
+	LacksOutside []string `json:"lacks_outside,omitempty"`
 	// DiskIsFull means that the folder's disk has next to no room left.
 	DiskIsFull bool `json:"disk_is_full,omitempty"`
 }

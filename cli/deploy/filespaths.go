@@ -26,6 +26,8 @@ type pathChange struct {
 	send    func(api.FileClient, context.Context, ...string) error
 	// report tells the outcome, given the files before the change and after it.
 	report func(n *remote.AnyNode, paths []string, before, now *api.FileList) error
+	// takesOutside allows absolute paths, for files outside of the bot's folder.
+	takesOutside bool
 }
 
 func (a fileCommands) add() *cobra.Command {
@@ -94,7 +96,9 @@ func (a fileCommands) remove() *cobra.Command {
 			"On another machine, the bot will find old files there, or none.",
 			terminal.Visible(terminal.FewPaths(paths))), "remove")
 	}
-	return a.changePaths(c, pathChange{confirm: confirm, send: api.FileClient.Remove, report: a.reportRemoved})
+	return a.changePaths(c, pathChange{
+		confirm: confirm, send: api.FileClient.Remove, report: a.reportRemoved, takesOutside: true,
+	})
 }
 
 func (a fileCommands) reportRemoved(n *remote.AnyNode, paths []string, before, now *api.FileList) error {
@@ -123,7 +127,7 @@ func (a fileCommands) changePaths(c *cobra.Command, change pathChange) *cobra.Co
 	timeout := c.Flags().Duration("timeout", 5*time.Minute, "how long to wait in all")
 	c.Args = cobra.ArbitraryArgs
 	return a.Remote(c, 0, func(ctx context.Context, client *api.Client, args []string) error {
-		paths, err := cleanPaths(args)
+		paths, err := cleanPaths(args, change.takesOutside)
 		if err != nil {
 			return err
 		}
@@ -148,13 +152,13 @@ func (a fileCommands) changePaths(c *cobra.Command, change pathChange) *cobra.Co
 	})
 }
 
-func cleanPaths(args []string) (paths []string, err error) {
+func cleanPaths(args []string, takesOutside bool) (paths []string, err error) {
 	if len(args) == 0 {
 		return nil, terminal.Usagef("name at least one PATH, such as data or bot.db")
 	}
 	for _, arg := range args {
 		path, err := pack.CleanPath(arg)
-		if err != nil {
+		if isOutside := takesOutside && strings.HasPrefix(path, "/"); err != nil && !isOutside {
 			return nil, &terminal.UsageError{Err: err}
 		}
 		paths = append(paths, path)

@@ -61,8 +61,7 @@ func (m *Member) leaveWorkersBehind(ctx context.Context) {
 		isRecorded := true
 		m.o.State.View(func(s *fsm.State) {
 			for _, name := range s.BotNames() {
-				files := &s.Bot(name).Files
-				isRecorded = isRecorded && (len(files.InForce) == 0 || files.Unreplicated != "")
+				isRecorded = isRecorded && !s.MayStartWithoutLastSave(s.Bot(name))
 			}
 		})
 		return isRecorded

@@ -63,6 +63,7 @@ func shrinkFiles(largest string) string {
 // stateFiles reports files that a worker writes and that aren't replicated. It says nothing of a bot that has only one
 // node and was never deployed, whose owner expects no more than a plain supervisor gives.
 func (f *finder) stateFiles(w *api.Worker) {
+	f.outsideFiles(w)
 	var paths, nodes []string
 	// The bot only reads .env, so nothing is lost with a machine if the owner has put one on each.
 	lacksDotEnv := func(folder api.WorkerFolder) bool { return !slices.Contains(folder.StateFiles, fsm.DotEnv) }
@@ -86,6 +87,21 @@ func (f *finder) stateFiles(w *api.Worker) {
 				"`botnode files remove PATH`. Until then, no other node starts a bot that needs them",
 			"the worker of bot %s has files that aren't replicated, and would be lost with their machine: %s on %s",
 			w.Bot, strings.Join(paths, ", "), strings.Join(nodes, ", "))
+	}
+}
+
+// outsideFiles reports files outside of a worker's folder that keep it from some nodes.
+func (f *finder) outsideFiles(w *api.Worker) {
+	var lacking groups
+	for _, folder := range w.Folders {
+		lacking.add(strings.Join(folder.LacksOutside, ", "), folder.Node)
+	}
+	for _, g := range lacking {
+		f.add("worker_state_files",
+			"have the bot keep them in its folder, where they are replicated; "+
+				"or let it start without one: `botnode files remove /PATH`",
+			"the worker of bot %s writes files outside of its folder, which aren't replicated: %s. "+
+				"It can't start on %s", w.Bot, g.key, g)
 	}
 }
 

@@ -29,9 +29,11 @@ func describeFiles(w *api.Worker, b *fsm.Bot) {
 		}
 	}
 	for _, n := range b.WorkerNodes() {
-		w.Folders = append(w.Folders, api.WorkerFolder{
-			Node: n.Node.ID, Code: n.Code, StateFiles: n.StateFiles, DiskIsFull: n.DiskIsFull,
-		})
+		folder := api.WorkerFolder{Node: n.Node.ID, Code: n.Code, StateFiles: n.StateFiles, DiskIsFull: n.DiskIsFull}
+		if ties := &b.Files.Unnamed.Ties; ties.KeepsFrom(n.Node.ID) != "" && !ties.OutlastsMajority {
+			folder.LacksOutside = ties.Outside
+		}
+		w.Folders = append(w.Folders, folder)
 	}
 }
 

@@ -63,7 +63,7 @@ func (b *writingBot) awaitNoWorker() {
 	b.T.Helper()
 	wait.Until(b.T, "the other nodes don't start the worker", func() bool {
 		st, err := b.StatusAt("joe")
-		return err == nil && st.Bots[0].Worker.State == api.WorkerDown
+		return err == nil && len(st.Bots) > 0 && st.Bots[0].Worker != nil && st.Bots[0].Worker.State == api.WorkerDown
 	})
 }
 
@@ -264,5 +264,75 @@ func TestAFileThatIsCreatedWithoutAMajorityIsReplicatedLater(t *testing.T) {
 		}
 		b.WaitReady()
 		b.awaitReplicated("save.json", "warns.json")
+	})
+}
+
+// The bot has no replicated file, and creates its first when the cluster can't be told.
+func TestAFirstFileCountsWhenServersStopInTurn(t *testing.T) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
+		b := newWritingBot(t)
+		b.Term("joe")
+		b.Term("mike")
+		b.write("robert", "warns.json", "[1]")
+		b.Term("robert")
+		starts := b.starts.Load()
+		b.Restart("joe")
+		b.Restart("mike")
+		b.awaitNoWorker()
+		b.waitForSupervisors("joe", "mike")
+		b.matches("joe", "still running on node robert when the majority was shut down", "status")
+		if b.starts.Load() != starts {
+			t.Fatal("the bot has started without its file")
+		}
+		b.Restart("robert")
+		b.awaitReplicated("warns.json")
+		b.Kill9("robert")
+		b.awaitNode("joe")
+		b.has("joe", "warns.json", "[1]")
+	})
+}
+
+func TestTheBotFailsOverAgainWhenTheMajorityIsBack(t *testing.T) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
+		b := newWritingBot(t)
+		b.Term("joe")
+		b.Term("mike")
+		b.Restart("joe")
+		b.Restart("mike")
+		b.waitForSupervisors("joe", "mike")
+		b.awaitWorker("any node may start the worker", func(w *api.Worker) bool {
+			return !slices.ContainsFunc(w.Copies, func(cp api.WorkerCopy) bool { return cp.Obstacle != "" })
+		})
+		b.Kill9("robert")
+		b.awaitNode("joe")
+	})
+}
+
+func TestAReplacedKeyLeavesTheNodesThatRanTheBotEarlier(t *testing.T) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
+		b := &writingBot{cluster: clusterWithWorker(t, idleBot, []string{"--accept-deploys", "--files", ".env"})}
+		b.Admin = strings.TrimSpace(b.OK("joe", "admin-token", "create", "ops", "--right", "admin"))
+		moveTo := func(id string) {
+			b.OK("joe", "config", "set", "placement=prefer:"+id)
+			b.OK("joe", "restart")
+			b.awaitNode(id)
+		}
+		moveTo("robert")
+		b.write("robert", ".env", "KEY=leaked")
+		moveTo("joe")
+		b.asDeployer("", "files", "put", ".env", "--from", b.File("new.env", "KEY=new"), "--yes")
+		wait.Within(t, "robert has the new key", 2*time.Minute, func() error {
+			text, _ := os.ReadFile(b.at("robert", ".env"))
+			return wait.That(string(text) == "KEY=new", "it has %q", text)
+		})
+		if aside, _ := filepath.Glob(b.at("robert", "botnode-aside/*/.env")); len(aside) != 1 {
+			t.Errorf("%q are aside", aside)
+		}
+		b.write("joe", ".env", "KEY=newest")
+		moveTo("robert")
+		b.has("robert", ".env", "KEY=newest")
 	})
 }

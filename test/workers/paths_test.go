@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/internal/testkit/wait"
 )
 
 // No node has --files, and none is restarted for a change of the paths.
@@ -78,10 +79,47 @@ func TestAFileThatTheBotCreatesFollowsIt(t *testing.T) {
 	p.end(syscall.SIGKILL, lost)
 	p.answers("!append warns.json 3", "123")
 	p.launch(lost)
+	p.WaitServing(lost)
 	p.deploy("two")
 
 	p.answers("!append notes.json new", "new")
 	p.end(syscall.SIGTERM, p.host())
 	p.answers("!read notes.json", "new")
 	p.answers("!read warns.json", "123")
+}
+
+// The nodes share one disk, so the test hides the file from the node that comes late.
+func TestTheBotDoesNotStartWithoutAFileOutsideOfItsFolder(t *testing.T) {
+	t.Parallel()
+	p := newProject(t)
+	dir, err := os.MkdirTemp("/var/lib", "outside") //nolint:usetesting // temporary files are no state
+	p.Must(err)
+	t.Cleanup(func() { p.Must(os.RemoveAll(dir)) })
+	file := dir + "/warns.json"
+	p.deploy("one")
+	p.serving()
+	first := p.host()
+	late := p.Other(first)
+	p.end(syscall.SIGTERM, late)
+	p.answers("!append "+file+" 1", "1")
+	second := p.Other(first, late)
+	p.OK(second, "drain", first)
+	p.awaitWorker("it moves to a node that has the file", func(w api.Worker) bool { return w.Node == second })
+	p.answers("!append "+file+" 2", "12")
+
+	p.OK(second, "stop")
+	p.kill(first, second)
+	p.Must(os.Remove(file))
+	n := p.Nodes[second] // returns only for the majority, without the bot's command
+	n.Args = slices.DeleteFunc(n.Args[:slices.Index(n.Args, "--")], func(arg string) bool { return arg == acceptDeploys })
+	p.launch(late, second)
+	p.WaitServing(late)
+	wait.For(t, "the status names the file", func() error {
+		return wait.That(strings.Contains(p.CLI(late, "status").Stdout, file+". It can't start on "+late), "not yet")
+	})
+	if res := p.CLI(late, "resume", "--timeout", "2s"); res.Code == 0 {
+		t.Fatalf("the bot has started without its file:\n%s", res.Stdout)
+	}
+	p.OK(late, "files", "remove", file, "--yes")
+	p.answers("!append "+file+" 3", "3")
 }

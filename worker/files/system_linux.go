@@ -159,3 +159,11 @@ func stampOf(info fs.FileInfo) stamp {
 	s := info.Sys().(*syscall.Stat_t)
 	return stamp{device: uint64(s.Dev), inode: s.Ino, size: s.Size, ctime: s.Ctim.Nano()}
 }
+
+// isOnSameMount reports whether a location exists, and is on the same mount as a folder.
+func isOnSameMount(dir, at string) bool {
+	var outer, inner unix.Statx_t
+	err := errors.Join(unix.Statx(unix.AT_FDCWD, dir, 0, unix.STATX_MNT_ID, &outer),
+		unix.Statx(unix.AT_FDCWD, at, 0, unix.STATX_MNT_ID, &inner))
+	return err == nil && outer.Mnt_id == inner.Mnt_id
+}

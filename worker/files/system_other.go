@@ -25,9 +25,10 @@ func (*queue) notify(func())           {}
 func (*queue) close()                  {}
 func (*queue) read(func(event))        {}
 
-func lease(*os.File) error          { return supported() }
-func isReadOnly(string) bool        { return true }
-func endLease(*os.File)             {}
-func awaitChange(*os.File)          {}
-func syncFileSystem(*os.File) error { return supported() }
-func stampOf(os.FileInfo) stamp     { return stamp{} }
+func lease(*os.File) error           { return supported() }
+func isReadOnly(string) bool         { return true }
+func isOnSameMount(_, _ string) bool { return false }
+func endLease(*os.File)              {}
+func awaitChange(*os.File)           {}
+func syncFileSystem(*os.File) error  { return supported() }
+func stampOf(os.FileInfo) stamp      { return stamp{} }

@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"os"
@@ -24,6 +25,23 @@ const (
 	noticeName = "README.txt"
 	noticeText = "botnode deletes each folder here after 7 days. Move what you want to keep elsewhere.\n"
 )
+
+// refresh moves aside what an operator has replaced since the bot ran on this node, so that it expires here too.
+func (f *Folder) refresh(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, asideInterval)
+	defer cancel()
+	if !f.replication.NeedsRefresh(ctx) {
+		return
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.runs) > 0 {
+		return
+	}
+	if err := f.replication.Refresh(ctx); err != nil { // the bot's next start meets the error too, and reports it
+		f.worker.Logger.Debug("can't update the files of an earlier run", zap.Error(err))
+	}
+}
 
 // expireAside deletes the folders of botnode-aside whose time is up, and nothing that a person has put there.
 func (f *Folder) expireAside(now time.Time) {

@@ -38,7 +38,7 @@ const surveyTimeout = 5 * time.Second
 // Options configure a Folder.
 type Options struct {
 	Cluster files.Cluster
-	// MajorityStops is passed on in files.Options.
+	// MajorityStops is passed on in files.Options and survey.Options.
 	MajorityStops func(*fsm.State) bool
 	// Files are the paths of the node's --files. The cluster may name others at any time.
 	Files files.Paths
@@ -99,7 +99,7 @@ func New(o Options, w *worker.Options) (f *Folder, err error) {
 	})
 	f.survey = survey.New(survey.Options{
 		Cluster: o.Cluster, Settings: w.Settings, Home: w.Dir, DataDir: o.DataDir, BackupDir: o.BackupDir,
-		Logger: w.Logger,
+		Logger: w.Logger, MajorityStops: o.MajorityStops,
 	})
 
 	// A crash may have left the bot's files in a release, even if the node no longer accepts deploys.
@@ -117,6 +117,7 @@ func (f *Folder) Run(ctx context.Context) {
 		f.expireAside(time.Now())
 		pause.Every(ctx, asideInterval, f.expireAside)
 	})
+	loops.Go(func() { pause.Every(ctx, asideInterval, func(time.Time) { f.refresh(ctx) }) })
 	if f.acceptsDeploys() {
 		loops.Go(func() { f.installer.Run(ctx) })
 		loops.Go(func() { pause.Every(ctx, linkInterval, func(time.Time) { f.checkLinks() }) })

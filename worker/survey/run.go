@@ -20,13 +20,14 @@ type run struct {
 	dir       string
 	started   time.Time
 	processes worker.Processes
+	isExec    bool
 	ended     bool
 	sieve     *proctable.Sieve // used only during a look
 }
 
 // Watch notes where a copy is about to start. It doesn't look at that folder, because a take-over waits for it.
 func (s *Survey) Watch(at *worker.Place) worker.Run {
-	return &run{s: s, release: at.Release, dir: resolve(at.Dir), sieve: new(proctable.Sieve)}
+	return &run{s: s, release: at.Release, dir: resolve(at.Dir), isExec: at.IsExec, sieve: new(proctable.Sieve)}
 }
 
 // Started implements worker.Run.

@@ -1,7 +1,7 @@
 // Package survey (not public API) looks at the folder in which a node's worker runs, and reports three things to the
 // cluster. The first is a hash of the code, if that was copied there by hand, so that the status can warn when nodes
-// have different code. The second are the state files: files that the bot writes and that nothing replicates, so that
-// they would be lost with this machine. The third is whether the folder's disk is full.
+// have different code. The second are the state files: files that the bot writes and that nothing replicates, in its
+// folder or outside, so that they would be lost with this machine. The third is whether the folder's disk is full.
 //
 // The survey changes nothing in the folder. Its findings are good guesses, not proof (docs/design/releases.md).
 package survey
@@ -44,6 +44,8 @@ type Options struct {
 	// findings in DataDir.
 	DataDir, BackupDir string
 	Logger             *zap.Logger
+	// MajorityStops, unless it is nil, reports whether the nodes that the majority needs have said that they stop.
+	MajorityStops func(*fsm.State) bool
 }
 
 // Survey looks at the worker's folder from time to time. Calls of IsDue, Look, Report and Replicable
@@ -51,9 +53,10 @@ type Options struct {
 type Survey struct {
 	o Options
 
-	when  schedule
-	found fsm.Folder // by the last look
-	home  *os.File   // is open, so that other nodes see that this one has the folder; nil if it can't be opened
+	outside []string // by the last look
+	when    schedule
+	found   fsm.Folder // by the last look
+	home    *os.File   // is open, so that other nodes see that this one has the folder; nil if it can't be opened
 	// isShared means that another node has had the same working directory. It stays true, since that node may return.
 	isShared bool
 
@@ -101,12 +104,15 @@ func (s *Survey) IsDue(atAnEnd bool) bool {
 func (s *Survey) Look(written []string) {
 	s.noteOtherNodes()
 	s.found = s.look(s.when.seen, written)
+	s.outside = s.outsideFiles(s.when.seen.stateFile)
 	s.when.looked(time.Since(s.when.asked))
 }
 
 // Report proposes what the last look has found, and whether the disk is full, unless the replicated state has that.
 func (s *Survey) Report(ctx context.Context) {
-	if now := s.view(); !now.known || now.settled != s.when.seen.settled || s.when.next.IsZero() {
+	now := s.view()
+	isOutdated := now.settled != s.when.seen.settled || now.outside != s.when.seen.outside
+	if !now.known || isOutdated || s.when.next.IsZero() {
 		return
 	}
 	isNews := false
@@ -117,6 +123,8 @@ func (s *Survey) Report(ctx context.Context) {
 	})
 	if isNews && !s.propose(ctx, report) {
 		s.remember()
+	} else {
+		s.reportTies(ctx)
 	}
 	s.checkDisk(ctx)
 }
@@ -159,6 +167,7 @@ type situation struct {
 	version   uint64 // counts the restarts that were asked for
 	active    uint64 // the ID of the active copy
 	settled   string // the result of Survey.settled, as one text
+	outside   string // fsm.Ties.Outside, as one text
 	stateFile string // a state file that the add-on in one of this node's copies of the release has reported
 }
 
@@ -174,6 +183,7 @@ func (s *Survey) view() (now situation) {
 		c, _ := b.WholeWorker()
 		active, _ := c.Active()
 		now = situation{known: known, release: b.Releases.Current, version: c.Version, active: active.ID}
+		now.outside = strings.Join(b.Files.Unnamed.Ties.Outside, "\x00")
 		for _, cp := range c.Copies {
 			own := cp.Node == self && cp.Supervisor == n.Supervisor
 			if own && cp.Release == now.release && now.stateFile == "" {

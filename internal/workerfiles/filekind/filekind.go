@@ -76,6 +76,12 @@ func Is(name string, kinds Kind) bool { return Of(name).Is(kinds) }
 // IsFolder is Is for the path of a folder.
 func IsFolder(name string, kinds Kind) bool { return Is(name+"/", kinds) }
 
+// MayBeStateOutside reports whether a file outside of the bot's folder may hold its state. A hidden folder may have
+// state there, as ~/.local/share does, unless it has the name of a folder without state, as ~/.cache has.
+func MayBeStateOutside(absolute string) bool {
+	return !Is(strings.ReplaceAll(path.Dir(absolute), "/.", "/")+"/"+path.Base(absolute), NotState)
+}
+
 func ofFolder(name string) Kind {
 	k := rules().folders.match(name)
 	if !k.Is(Dependency) && rules().notForeign.match(name) != 0 {
