@@ -1,12 +1,27 @@
 package node
 
 import (
+	"context"
 	"path/filepath"
 
 	"github.com/botnode/botnode/internal/storage/recordfile"
 	"github.com/botnode/botnode/internal/workerfiles/versions"
 	"github.com/botnode/botnode/node/filehistory"
 )
+
+// UploadFiles keeps the workers' newest files in the bucket of the backups, until ctx ends. tried gets the result of
+// each attempt.
+func (n *Node) UploadFiles(ctx context.Context, tried func(error)) {
+	leads := func() bool {
+		_, isEstablished := n.raft.Load().Established()
+		return isEstablished
+	}
+	u := filehistory.Uploader{
+		Schedule: n.o.Backup, State: n.Replica, ClusterID: n.ClusterID, Leads: leads, Seal: n.backups.Seal,
+		Tried: tried, Log: n.log,
+	}
+	u.Run(ctx)
+}
 
 // openFileHistory opens the node's history of the workers' files. It is closed only after Raft, whose entries it gets.
 func (n *Node) openFileHistory() error {

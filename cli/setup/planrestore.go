@@ -34,12 +34,18 @@ func (p *planner) planRestore() {
 		p.refuse(cure, "there is no backup to restore: %v", p.backupErr)
 		return
 	}
-	p.showCopy("files in the backup", p.sumUp(b.files.Set.Files(), b.files.Set.Size(), b.Created))
+	place := "files in the backup"
+	if b.later != nil {
+		place = "files in S3"
+	}
+	p.showCopy(place, p.sumUp(b.files.Set.Files(), b.files.Set.Size(), b.filesAt()))
 	p.showHostFiles()
 	text := fmt.Sprintf("restore the backup of %s from %s", utcText(b.Created), b.where)
 	from := p.chooseFiles()
 	if from != nil {
 		text += ", with the files of " + from.home().String()
+	} else if b.later != nil {
+		text += ", with the files of " + utcText(b.filesAt()) + " from S3"
 	}
 	p.add(step{action: restore, files: from}, "%s", text)
 	p.noteFiles(from)
@@ -101,13 +107,13 @@ func (h *hostRemains) keepsClaim(b *backup) bool {
 
 // isNewerThan reports whether the host's files may have writes that a backup lacks.
 func (h *hostRemains) isNewerThan(b *backup) bool {
-	since := b.Created.Add(-timeSlack)
+	since := b.filesAt().Add(-timeSlack)
 	if h.hasClaim(b) {
 		return b.files.Unreplicated != "" || h.files.touched.After(since)
 	}
 	// Files that the bot had left before the backup are out of date, whoever has changed them since.
 	hasRunSince := h.marker == nil || h.marker.saved.After(since)
-	return hasRunSince && !h.files.changed.Before(b.Created.Truncate(time.Second))
+	return hasRunSince && !h.files.changed.Before(b.filesAt().Truncate(time.Second))
 }
 
 // doubt says why the host's files may not be a later version of the backup's, or returns "".
@@ -133,6 +139,9 @@ func (p *planner) noteFiles(from *hostRemains) {
 	case b.files.Unreplicated != "" && p.request.RestoreFiles == "":
 		p.refuse("name the host of the node "+b.files.Node+" too, or accept the loss with --restore-files "+FromBackup,
 			"the backup lacks the newest files, which only the node %s had: %s", b.files.Node, b.files.Unreplicated)
+	case b.later != nil:
+		p.note("the bot goes on with the files from S3, without what it has written since %s. `--backup FILE` takes "+
+			"only the files of that backup", utcText(b.filesAt()))
 	default:
 		p.note("the bot goes on with the backup's files, without what it has written since %s", utcText(b.Created))
 	}
@@ -164,6 +173,10 @@ func (p *planner) noteRelease(from *hostRemains) {
 	case release.State <= fsm.ReleaseTrial: // the states before that lead to a trial
 		p.note("release %d was still on trial when the backup was saved. If it was rolled back since, %s",
 			release.Number, cure)
+	}
+	if from == nil && b.later != nil && b.later.Release != release.Number {
+		p.note("the files from S3 were last used by release %d. If a migration has changed them, release %d may fail; "+
+			"`botnode deploy` brings this folder's code", b.later.Release, release.Number)
 	}
 	if from != nil && from.release >= release.Number && from.releaseID != release.ID {
 		p.note("the files of %s were last used by release %d, which was deployed after the backup. If a migration has "+

@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/botnode/botnode/admin/api"
+	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/operator/errs"
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
 )
@@ -53,6 +54,9 @@ func (r *run) backupToSend(ctx context.Context, from *hostRemains) (io.ReadSeekC
 	case from == nil && b.files.Unreplicated != "": // the cluster would wait for the folder with the newest files
 		return b.withFiles(fileset.Set{}, nil)
 	case from == nil || from.keepsClaim(b):
+		if b.later != nil {
+			return b.rewrite(func(*fsm.Files) error { return nil })
+		}
 		return b.clear, nil
 	}
 	set, paths, err := from.fetchFiles(ctx)

@@ -19,6 +19,7 @@ import (
 	"github.com/botnode/botnode/internal/storage/disk"
 	"github.com/botnode/botnode/internal/storage/offsite"
 	"github.com/botnode/botnode/internal/workerfiles/fileset"
+	"github.com/botnode/botnode/internal/workerfiles/versions"
 	nodebackup "github.com/botnode/botnode/node/backup"
 )
 
@@ -46,6 +47,8 @@ type backup struct {
 	files     fsm.Files
 	release   *fsm.Release
 	placement string
+	// later are the files from S3 that have taken the place of the backup's own in files, or nil.
+	later *versions.Version
 	// rolledBackBy is the time of a newer backup in which release is rolled back, or zero.
 	rolledBackBy time.Time
 
@@ -55,6 +58,14 @@ type backup struct {
 
 // paths returns the paths that the backup replicates.
 func (b *backup) paths() []string { return fileset.Roots(b.files.Paths, b.files.Wanted) }
+
+// filesAt returns the time of b.files.
+func (b *backup) filesAt() time.Time {
+	if b.later != nil {
+		return time.UnixMilli(b.later.At)
+	}
+	return b.Created
+}
 
 func (b *backup) close() {
 	if b != nil {
@@ -143,7 +154,14 @@ func (r *run) chooseBackup(ctx context.Context, f *facts) (b *backup, err error)
 		if c.bucketErr != nil { // an older backup from elsewhere would lose data
 			return nil, c.bucketErr
 		}
-		return r.openNewest(ctx, c, c.backups)
+		if b, err = r.openNewest(ctx, c, c.backups); err != nil {
+			return nil, err
+		}
+		if err := r.addLaterFiles(ctx, f, b); err != nil {
+			b.close()
+			return nil, err
+		}
+		return b, nil
 	}
 	if b, err = r.openFile(r.Backup, r.Backup); err != nil {
 		return nil, fmt.Errorf("%s: %w", r.Backup, err)
@@ -192,11 +210,7 @@ func (r *run) openNewest(ctx context.Context, c *remains, backups []storedBackup
 		if err == nil {
 			return b, nil
 		}
-		lasting := []error{
-			backupfile.ErrSealed, backupfile.ErrDamaged, backupfile.ErrNotBackup, fsm.ErrMalformed,
-			errNoRelease, errInClear,
-		}
-		if !slices.ContainsFunc(lasting, func(kind error) bool { return errors.Is(err, kind) }) {
+		if !isLasting(err) {
 			return nil, fmt.Errorf("%s in %s: %w", s.name, s.where, err)
 		}
 		if errors.Is(err, backupfile.ErrSealed) {
@@ -207,6 +221,15 @@ func (r *run) openNewest(ctx context.Context, c *remains, backups []storedBackup
 		c.unusable = append(c.unusable, fmt.Sprintf("%s in %s can't be used: %v", s.name, s.where, err))
 	}
 	return nil, none
+}
+
+// isLasting reports whether an error says that a file is of no use, however often it is tried.
+func isLasting(err error) bool {
+	lasting := []error{
+		backupfile.ErrSealed, backupfile.ErrDamaged, backupfile.ErrNotBackup, fsm.ErrMalformed, versions.ErrDamaged,
+		errNoRelease, errInClear,
+	}
+	return slices.ContainsFunc(lasting, func(kind error) bool { return errors.Is(err, kind) })
 }
 
 func (r *run) openStored(ctx context.Context, s storedBackup) (b *backup, err error) {
@@ -265,11 +288,7 @@ func (r *run) open(file io.ReadSeeker, where string) (b *backup, err error) {
 	if b.bytes, err = file.Seek(0, io.SeekEnd); err != nil {
 		return nil, err
 	}
-	keyFile := cmp.Or(r.KeyFile, r.secrets.BackupKeyFile())
-	if r.KeyFile == "" && !isFile(keyFile) {
-		keyFile = "" // the backup may need none
-	}
-	if b.clear, err = r.Decrypt(file, keyFile); err != nil {
+	if b.clear, err = r.Decrypt(file, r.backupKeyFile()); err != nil {
 		return nil, errs.WithHint(err, hintKeyFile)
 	}
 	// The key comes first, since the version of another bot's backup is no reason to stop.
@@ -283,6 +302,14 @@ func (r *run) open(file io.ReadSeeker, where string) (b *backup, err error) {
 		return nil, err
 	}
 	return b, nil
+}
+
+// backupKeyFile returns the file with the keys for backups, or "" if there is none, since a backup may need none.
+func (r *run) backupKeyFile() string {
+	if r.KeyFile == "" && isFile(r.secrets.BackupKeyFile()) {
+		return r.secrets.BackupKeyFile()
+	}
+	return r.KeyFile
 }
 
 func (b *backup) readState() error {

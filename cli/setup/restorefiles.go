@@ -45,15 +45,26 @@ func (h *hostRemains) fetchFiles(ctx context.Context) (set fileset.Set, paths []
 	return set.With(files), paths, nil
 }
 
-// withFiles returns a backup in clear, in which a set replaces all that is at some paths. It changes b.state.
-func (b *backup) withFiles(set fileset.Set, paths []string) (_ io.ReadSeekCloser, err error) {
+// withFiles returns a backup in clear, with its later files, in which a set replaces all that is at some paths.
+func (b *backup) withFiles(set fileset.Set, paths []string) (io.ReadSeekCloser, error) {
+	return b.rewrite(func(files *fsm.Files) error { return replaceFiles(files, set, paths) })
+}
+
+// rewrite returns a backup in clear, with its later files, and with a further change of them. It changes b.state.
+func (b *backup) rewrite(change func(*fsm.Files) error) (_ io.ReadSeekCloser, err error) {
 	// The first renewal undoes a migration that the backup has caught under way, which must not undo the new files too.
 	c, err := b.renew()
 	if err != nil {
 		return nil, err
 	}
 	c.Release()
-	if err := replaceFiles(&workerOf(b.state).Files, set, paths); err != nil {
+	files := &workerOf(b.state).Files
+	if b.later != nil {
+		if err := b.takeLaterFiles(files); err != nil {
+			return nil, err
+		}
+	}
+	if err := change(files); err != nil {
 		return nil, err
 	}
 	if c, err = b.renew(); err != nil {

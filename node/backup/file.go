@@ -41,6 +41,9 @@ func (k *Keeper) write(to io.Writer, occasion string) (h backupfile.Header, err 
 	return h, nil
 }
 
+// Seal returns how a backup is encrypted now.
+func (k *Keeper) Seal() backupfile.Seal { return sealWith(k.o.Keys) }
+
 // sealWith encrypts backups if the cluster has a secret.
 func sealWith(keys *trust.Keychain) backupfile.Seal {
 	if keys == nil {

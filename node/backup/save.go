@@ -29,7 +29,7 @@ type Schedule struct {
 	Keep  int // how many of the cluster's files stay in Dir; 0 for all
 	// Daily also keeps a backup for each of the last days. Keep and Daily then count the backups of all nodes.
 	Daily bool
-	// Bucket is where the files are copied to, or nil. A node only reads it: package process does the copying.
+	// Bucket is where the files are copied to, or nil. Package process runs the copying.
 	Bucket *offsite.Target
 }
 

@@ -11,7 +11,7 @@ import (
 func CopyProblem(node, target string, err error) api.Problem {
 	message := ""
 	if err != nil {
-		message = fmt.Sprintf("%s can't copy its newest backup to %s: %v", node, target, err)
+		message = fmt.Sprintf("%s can't copy its newest backup or files to %s: %v", node, target, err)
 	}
 	return api.Problem{
 		Code: "backup_not_copied", Message: message,

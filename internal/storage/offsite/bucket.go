@@ -13,7 +13,7 @@ import (
 	"github.com/botnode/botnode/internal/storage/backupfile"
 )
 
-// Bucket reads the backups that nodes have copied to a Target.
+// Bucket has the backups and the patches that nodes copy to a Target.
 type Bucket struct {
 	target Target
 	client *minio.Client

@@ -1,5 +1,5 @@
 // Package offsite copies a cluster's newest backup from a node's folder to S3-compatible
-// storage. It changes nothing in the folder.
+// storage, and names the patches of the bots' files there. It changes nothing in the folder.
 package offsite
 
 import (
@@ -152,9 +152,8 @@ func (c *Copier) copy(ctx context.Context, sent progress) error {
 			return c.copy(ctx, sent)
 		}
 		name := here[0].Name
-		// A bucket with Object Lock refuses an upload without a checksum. MD5 is the checksum that every storage
-		// supports.
-		o := minio.PutObjectOptions{ContentType: "application/octet-stream", SendContentMd5: true, Progress: sent}
+		o := putOptions()
+		o.Progress = sent
 		if _, err := client.FPutObject(ctx, c.o.Target.Bucket, c.o.Target.key(name), filepath.Join(c.o.Dir, name),
 			o); err != nil {
 			return err
@@ -194,10 +193,10 @@ func (c *Copier) list(ctx context.Context, client *minio.Client, scheme backupfi
 
 // prune removes the backups that aren't kept. It never removes a file with another kind of name.
 func (c *Copier) prune(ctx context.Context, client *minio.Client, there []backupfile.File) error {
+	bucket := Bucket{target: c.o.Target, client: client}
 	for _, b := range (backupfile.Retention{Keep: c.o.Keep, Daily: c.o.Daily}).Surplus(there) {
-		key := c.o.Target.key(b.Name)
-		if err := client.RemoveObject(ctx, c.o.Target.Bucket, key, minio.RemoveObjectOptions{}); err != nil {
-			return fmt.Errorf("remove %s: %w", b.Name, err)
+		if err := bucket.Remove(ctx, b.Name); err != nil {
+			return err
 		}
 	}
 	return nil
