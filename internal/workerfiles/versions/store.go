@@ -11,6 +11,7 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/botnode/botnode/internal/base/pause"
 	"github.com/botnode/botnode/internal/storage/recordfile"
 )
 
@@ -88,7 +89,7 @@ func (s *Store) Note(index uint64, at int64, all []Version) {
 
 // Run writes the versions, and removes old ones, until ctx ends.
 func (s *Store) Run(ctx context.Context) {
-	tick := time.NewTicker(writeEvery)
+	tick := pause.NewTicker(writeEvery)
 	defer tick.Stop()
 	for {
 		select {
