@@ -45,12 +45,29 @@ func (c *Consumer) beginQuietWait(limit WaitLimit) {
 	}
 }
 
+// beginQuietWaitsAt lets the active copies of a node that is being drained stay until a quiet moment.
+func (s *State) beginQuietWaitsAt(node string) {
+	for _, b := range s.bots {
+		for _, c := range b.ofWorker {
+			if active := c.inState(CopyActive); active != nil && active.Node.ID == node && !c.WaitsForQuiet() {
+				c.beginQuietWait(DefaultWait)
+			}
+		}
+	}
+}
+
+// staysUntilQuiet reports whether a copy's node drains, and the copy waits for a quiet moment before it leaves.
+func (x reconciler) staysUntilQuiet(cp *Copy) bool {
+	n := x.s.node(cp.Node)
+	return x.s.hasRules(rulesQuietDrain) && n != nil && n.Draining && x.Quiet.Copy == cp.ID
+}
+
 // dropNeedlessWait ends the wait for a quiet moment if the wait has lost its purpose: the copy is no longer active, a
 // later restart has followed, the copy has to leave anyway, or the copy needs no replacement any more.
 func (x reconciler) dropNeedlessWait() {
 	active := x.inState(CopyActive)
 	sameCopy := active != nil && active.ID == x.Quiet.Copy
-	isToBeReplaced := sameCopy && (x.isOld(active) || x.b.Home.IsReturning)
+	isToBeReplaced := sameCopy && (x.isOld(active) || x.b.Home.IsReturning || x.staysUntilQuiet(active))
 	if !isToBeReplaced || x.Quiet.Version != x.Version || x.mustLeave(active) {
 		x.Quiet = QuietWait{}
 	}

@@ -10,6 +10,7 @@ func TestRestartWaitsForAQuietMoment(t *testing.T) {
 	restart := &RestartConsumer{ConsumerRef: theWorker, Version: 1, Wait: DefaultWait}
 	inUse := &ReportUse{ConsumerRef: theWorker, ID: 1, Version: 1, For: "a menu", Until: 9}
 	quiet := &ReportUse{ConsumerRef: theWorker, ID: 1, Version: 1}
+	drain, quietAtDrain := &Drain{ID: "joe", On: true}, &ReportUse{ConsumerRef: theWorker, ID: 1}
 	again := &RestartConsumer{ConsumerRef: theWorker, Version: 2, Wait: 1000}
 	now := &RestartConsumer{ConsumerRef: theWorker, Version: 2}
 	alone := then{exclusiveOffer(1, joe), exclusiveOffer(2, mike), exclusiveOffer(3, joe), raise(1, CopyReady), restart}
@@ -30,6 +31,10 @@ func TestRestartWaitsForAQuietMoment(t *testing.T) {
 		"a crash":                      {alone, then{crash(1, false)}, "3 starting", false},
 		"the node's death":             {alone, then{&Down{Node: joe}}, "2 starting", false},
 		"the node's stop":              {alone, then{&Leave{ConsumerRef: theWorker, Supervisor: 'j'}}, "1 draining", false},
+		"a drain doesn't cut it short": {alone, then{drain}, "1 active", true},
+		"a drain waits":                {alone[:4], then{drain}, "1 active", true},
+		"and goes on when it is quiet": {alone[:4], then{drain, quietAtDrain}, "1 draining", false},
+		"or is taken back":             {alone[:4], then{drain, &Drain{ID: "joe"}}, "1 active", false},
 		"nothing without an active":    {then{exclusiveOffer(1, joe), restart}, nil, "1 stopping", false},
 		"the standby stays":            {paired, nil, "1 active, 2 ready", true},
 		"no new one runs the new code": {paired, then{raise(2, CopyGone), standbyOffer(4, mike)}, "1 active", true},

@@ -159,6 +159,9 @@ func (c *Drain) apply(s *State) Result {
 	if n == nil {
 		return noNode
 	}
+	if c.On && !n.Draining && s.hasRules(rulesQuietDrain) {
+		s.beginQuietWaitsAt(c.ID)
+	}
 	n.Draining = c.On
 	if c.On {
 		s.unpin(c.ID)

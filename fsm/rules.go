@@ -157,6 +157,8 @@ const (
 
 	rulesFoundFiles = 13 // a worker's state files are replicated by themselves, or keep it on their node
 
+	rulesQuietDrain = 13 // a worker leaves a draining node at a quiet moment
+
 	rulesOwnBackups = 13 // the state knows the worker's files in the cluster's own backups
 
 	rulesNeededHome = 13 // a worker may return to its home node without the setting failback

@@ -113,6 +113,9 @@ type Series struct {
 	Marks []Happening `json:"marks"`
 	// Handlers sums up each handler and command over that time, the busiest first.
 	Handlers []HandlerActivity `json:"handlers"`
+	// P50MS and P95MS are those of all runs in that time.
+	P50MS float64 `json:"p50_ms"`
+	P95MS float64 `json:"p95_ms"`
 }
 
 // Point holds the counts of one step of a series. A handler's series has no events and no requests.

@@ -57,7 +57,8 @@ func (a nodeCommands) drain(verb string, on bool) *cobra.Command {
 	c := &cobra.Command{
 		Use: verb + " ID", Short: "Move all shards off a node, and keep them off", Args: terminal.Exactly("ID"),
 		Long: "Move all shards off a node and wait until it has none. It gets no new shards until `botnode undrain " +
-			"ID`. Exits with 1 if shards remain after the timeout, for example because no other node can take them.",
+			"ID`. A worker moves at a quiet moment. " +
+			"Exits with 1 if no other node can take the shards, or if some remain after the timeout.",
 	}
 	wait := c.Flags().Duration("timeout", 30*time.Second, "how long to wait for the shards to move; 0 doesn't wait")
 	return a.Remote(c, 0, func(ctx context.Context, client *api.Client, args []string) error {
@@ -77,7 +78,7 @@ func (a nodeCommands) drain(verb string, on bool) *cobra.Command {
 		a.Printf("%s is drained and has no shards\n", args[0])
 		for _, b := range bots {
 			if b.Worker != nil && b.Worker.Node == args[0] {
-				a.Printf("the worker of bot %s is still there, and moves as soon as another node can run it; "+
+				a.Printf("the worker of bot %s is still there, and moves at a quiet moment if another node can run it; "+
 					"`botnode worker status` shows where it is\n", b.Name)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/botnode/botnode/admin"
@@ -28,8 +29,24 @@ func (n *Nodes) Drain(ctx context.Context, id string, on bool) error {
 	if err := n.o.Peers.CheckMember(id); err != nil {
 		return err
 	}
+	if on && n.isLastAtWork(id) {
+		return errs.WithHint(fmt.Errorf("%w: no other node can take over the work of %s", errs.ErrRefused, id),
+			"start another node, or run `botnode undrain` for one")
+	}
 	_, err := n.o.State.Command(ctx, &fsm.Drain{ID: id, On: on})
 	return err
+}
+
+// isLastAtWork reports whether a node is up, and all others are down or draining.
+func (n *Nodes) isLastAtWork(id string) (isLast bool) {
+	n.o.State.View(func(s *fsm.State) {
+		atWork := slices.DeleteFunc(s.Nodes(), func(other string) bool {
+			node, _ := s.Node(other)
+			return !node.Up || node.Draining
+		})
+		isLast = slices.Equal(atWork, []string{id})
+	})
+	return isLast
 }
 
 // RemoveNode removes a node. If that is this node, it leaves.

@@ -187,13 +187,17 @@ func (s *SeriesStore) Query(bot, handler string, span time.Duration) api.Series 
 	first := r.first(time.Now().Unix())
 	steps, handlers := s.sum(bot, handler, r, first)
 	out := api.Series{StepMS: r.step * 1000, Handlers: handlerActivities(handlers)}
+	var all runStats
 	for i, p := range steps {
+		all.merge(&p.Runs)
 		out.Points = append(out.Points, api.Point{
 			AtMS: (first + int64(i)*r.step) * 1000, Events: p.Events, Requests: p.Requests, Limited: p.Limited,
 			Runs: p.Runs.Count, Failures: p.Runs.Failed, P50MS: p.Runs.quantile(0.5), P95MS: p.Runs.quantile(0.95),
 		})
 		p.Usage.addTo(&out.Points[i])
 	}
+	out.P50MS = all.quantile(0.5)
+	out.P95MS = all.quantile(0.95)
 	return out
 }
 

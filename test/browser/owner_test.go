@@ -91,6 +91,7 @@ func TestOwnerOfAWorker(t *testing.T) {
 	s.readsHisBotsName()
 	s.asksForTheStore()
 	s.seesCommandsAndErrors()
+	s.findsWhatThePageShows()
 	s.followsTheOutput()
 	s.isOfferedRollbacksByARelay()
 	s.switchTo("deploy")
@@ -105,7 +106,7 @@ func (s shop) restartsAPart() {
 	s.b.says(`[data-part="0"]`, "active")
 	s.b.look("owner-parts")
 	s.confirm(`[data-part="0"] button`)
-	s.b.says(`#said`, "Restart of part 0 requested")
+	s.b.says(`#said`, "Part 0 has restarted")
 	wait.For(s.T, "the part has restarted", func() error {
 		logs := s.OK("joe", "logs")
 		return wait.That(strings.Contains(logs, "part 0 has stopped for a restart"), "%s", logs)
@@ -177,6 +178,11 @@ func TestOwnerOfAWorkerAsksForMakeLeader(t *testing.T) {
 	s.Join("mike", "joe")
 	s.logIn("admin")
 	s.b.see(`.follower[data-node=mike] button`)
+	s.b.says(`.summary .leader`, "The leader is joe")
+	s.b.until(`document.querySelector('.summary .leader').getBoundingClientRect().bottom < 500`)
+	s.b.click(`[data-node=joe] .acts button`)
+	s.b.says(`dialog`, "The bot runs there, and restarts on another node at a quiet moment")
+	s.b.click(`dialog button:not(.main)`)
 	s.b.count(`[data-node=mike] button:not(.cell)`, 1)
 	s.b.click(`.advanced input`)
 	s.b.says(`[data-node=mike] button`, "Make leader")
@@ -204,10 +210,39 @@ func (s shop) followsTheOutput() {
 	s.staysWhereTheReaderIs()
 	run(b, "a filter", chromedp.SendKeys(chromedp.CSS(`.output input`), "</U> (GOLD"))
 	b.click(`.output button`)
-	b.count(`.lines li`, 3)
+	b.count(`.lines li:not(.around)`, 3)
 	s.use("balance")
-	b.count(`.lines li`, 4)
+	b.count(`.lines li:not(.around)`, 4)
 	b.says(`.lines samp`, "<u>alice</u>")
+	eval[string](b, `location.hash = '#output?filter=KeyError:'`)
+	b.says(`.lines .around`, "Traceback")
+
+	s.use("stock")
+	eval[string](b, `location.hash = '#output?again'`)
+	b.says(`.lines li:last-child`, "item 699")
+	b.visit(s.url("joe") + "/?anew#output")
+	b.says(`.output .facts`, "the newest 300 lines")
+	b.click(`.output .facts a`)
+	b.says(`.lines samp`, "the first release opens")
+	b.count(`.output .facts`, 0)
+}
+
+func (s shop) search(text string) {
+	eval[bool](s.b, fmt.Sprintf(`(document.querySelector('#top input').value = %q, true)`, text))
+	eval[bool](s.b, `(document.querySelector('#top form').requestSubmit(), true)`)
+}
+
+func (s shop) findsWhatThePageShows() {
+	b := s.b
+	b.click(`nav a[href="#errors"]`)
+	b.see(`[data-error]`)
+	s.search(eval[string](b, `document.querySelector('[data-error]').dataset.error`))
+	b.says(`h1`, "Error")
+	b.says(`[data-error]`, "KeyError")
+	s.search("/balance")
+	b.says(`[data-match=command]`, "balance")
+	s.search("/stock")
+	b.says(`main`, "Nothing has this name")
 }
 
 // staysWhereTheReaderIs checks that the view follows new lines, except while the reader has scrolled up.
@@ -253,6 +288,7 @@ func (s shop) rollsBack() {
 	b.shoot("console-worker", 1200, 950, "light")
 	s.confirm(`[data-release="1"] button`)
 	b.shows(`[data-figure=release] b`, "1")
+	b.says(`#said`, "The bot runs release 1")
 	b.see(`[data-kind=rolled_back]`)
 }
 
@@ -266,5 +302,6 @@ func (s shop) stopsAndResumes() {
 	s.confirm(`[data-action=resume]`)
 	b.see(`[data-bot=up]`)
 	s.confirm(`[data-action=restart]`)
-	b.says(`#said`, "Restart requested")
+	b.says(`#said`, "The bot has restarted")
+	b.says(`.timeline`, "Release 1 was restarted")
 }

@@ -85,6 +85,7 @@ func searchAnswersQuestions(b *tab, site string) {
 		{"uninst", "machines.html#uninstall"},
 		{"view logs", "day-to-day.html#read-the-bots-output"},
 		{"update .env", "day-to-day.html#change-a-secret"},
+		{"change the token", "day-to-day.html#after-you-reset-the-discord-token"},
 		{"vps", "sizing.html"},
 		{"database too big", "files.html#when-replication-stops"},
 		{"sudo without a password", "setup.html#what-you-need"},

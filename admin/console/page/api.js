@@ -22,6 +22,8 @@ export const may = (right) => covered[session.right]?.includes(right) ?? false
 export async function request(method, path, body, patience = 50000) {
   const res = await fetch('/v1' + path, {
     method, body: body && JSON.stringify(body), signal: AbortSignal.timeout(patience), redirect: 'error',
+  }).catch((cause) => {
+    throw new Error('The node doesn\'t respond', { cause })
   })
   const text = await res.text()
   let value

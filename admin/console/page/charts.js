@@ -74,7 +74,7 @@ const minute = (at) => clock(at).slice(0, 5)
  * @param {Series} series
  * @param {Chart} chart
  */
-function caption({ points }, { title, field, second, duration, gauge, limit }) {
+function caption({ points, p50_ms: median, p95_ms: slow }, { title, field, second, duration, gauge, limit }) {
   if (gauge) {
     const measured = points.filter((p) => p.memory_bytes > 0)
     const mean = measured.reduce((sum, p) => sum + p[field], 0) / measured.length
@@ -84,10 +84,8 @@ function caption({ points }, { title, field, second, duration, gauge, limit }) {
     ]
   }
   if (duration) {
-    const last = points.findLast((p) => p.runs > 0)
-    if (!last) return [h('b', {}, '–'), ` ${title}`]
-    const median = h('small', {}, `median ${ms(last.p50_ms)}, at ${minute(last.at_ms)}`)
-    return [h('b', {}, ms(last[field])), ` ${title}`, median]
+    if (!points.some((p) => p.runs > 0)) return [h('b', {}, '–'), ` ${title}`]
+    return [h('b', {}, ms(slow)), ` ${title}`, h('small', {}, `median ${ms(median)}`)]
   }
   const sum = (/** @type {PointField} */ name) => points.reduce((n, p) => n + p[name], 0)
   return [

@@ -70,10 +70,12 @@ function change(old, next) {
 // dialog shows a box over the page, and returns it.
 export function dialog(...children) {
   const box = document.getElementById('dialog')
-  show(box, h('div', { key: Date.now() }, children))
+  // The box itself gets the focus, so that a key that is still down presses none of its buttons.
+  show(box, h('div', { key: Date.now(), tabindex: -1 }, children))
   // A click beside the box closes it.
   box.onclick = (e) => e.target === box && box.close()
   if (!box.open) box.showModal()
+  box.firstChild.focus()
   return box
 }
 
@@ -89,12 +91,15 @@ export function ask(question, detail, yes) {
   })
 }
 
+// withCode shows as code what a message has between backticks.
+export const withCode = (text) => text.split(/`([^`]+)`/).map((part, i) => (i % 2 ? h('code', {}, part) : part))
+
 let quiet
 // say shows the outcome of the user's action.
 export function say(text, bad) {
   const el = document.getElementById('said')
   el.className = bad ? 'bad shown' : 'shown'
-  el.textContent = visible(text)
+  show(el, withCode(text))
   clearTimeout(quiet)
   quiet = setTimeout(() => (el.className = ''), bad ? 8000 : 3000)
 }

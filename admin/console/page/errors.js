@@ -96,6 +96,18 @@ export const errorGroups = (overview, draw, params) => loaded(read(overview, dra
   ]
 })
 
+/**
+ * errorWithID shows the error that has an id, if there is one.
+ * @param {Overview} overview
+ * @param {() => void} draw
+ * @param {{ bot: string, id: string }} wanted
+ */
+export function errorWithID(overview, draw, { bot, id }) {
+  const group = read(overview, draw, '/errors', { bot }).value?.find((other) => other.id === id)
+  const names = group && readNames(overview, bot, draw, [group.latest])
+  return names && h('section', { key: 'error' }, h('ul', { class: 'groups' }, errorGroup(group, names)))
+}
+
 /** @type {Page} */
 export const errorsPage = (overview, bot, draw) => h('div', { class: 'columns' },
   h('section', {}, h('h2', {}, 'Errors'), errorGroups(overview, draw, { bot })),

@@ -2,6 +2,7 @@
 import { h } from './dom.js'
 import { showsAdvanced } from './advanced.js'
 import { path } from './api.js'
+import { guildLists } from './guildlists.js'
 import { letterGroups } from './letters.js'
 import { channelLink, empty, heading, loaded, row } from './parts.js'
 import { reader } from './read.js'
@@ -83,6 +84,7 @@ export function guildPage(overview, bot, draw) {
           h('h2', {}, 'Missing permissions'), permissions(guild),
           (showsTimers || guild.timer_count > 0) && [h('h2', {}, 'Timers'), timers(guild)],
         ])),
+        answer.value && guildLists(overview, draw, { bot, guild: id }),
         h('h2', {}, 'Refusals and dead letters'),
         letterGroups(overview, draw, { bot, guild: id }))),
   ]

@@ -74,9 +74,8 @@ const searched = () => address().params.q ?? ''
 function searchField() {
   const onsubmit = (/** @type {SubmitEvent & { target: HTMLFormElement }} */ e) => {
     e.preventDefault()
-    const wanted = href('search', { q: e.target.q.value.trim() })
-    if (location.hash === wanted) refresh()
-    location.hash = wanted
+    refresh()
+    location.hash = href('search', { q: e.target.q.value.trim() })
   }
   const label = 'Search by name, id, message link or error id'
   return h('form', { key: 'search', role: 'search', onsubmit },

@@ -1,6 +1,7 @@
 // @ts-nocheck: older than the checks of tools/lint-js
 // The page polls its node every second and draws the result.
 import { h, say, show } from './dom.js'
+import { tellOutcome } from './act.js'
 import { advancedSwitch } from './advanced.js'
 import { get, loadSession, request, session } from './api.js'
 import { bot } from './bot.js'
@@ -36,6 +37,7 @@ let seen = null // the newest overview
 let polls = 0 // numbers the overviews that are drawn
 let lost = null // when the node stopped responding, and whether another was searched for
 let from = '' // the node whose console redirected here
+let wasSlow = false // the last poll has got no answer in time
 let timer
 
 const view = () => (Object.hasOwn(pages, address().page) ? address().page : 'now')
@@ -107,10 +109,13 @@ async function poll(answer) {
   try {
     seen = { ...await (answer ?? overview()), number: document.hidden ? polls : ++polls }
     lost = null
+    wasSlow = false
+    tellOutcome(seen.status)
     draw()
   } catch (e) {
     if (e.status === 401 || e.status === 403) return login(e)
     if (e.status) say(e.message, true)
+    else if (seen && !wasSlow && (e.cause ?? e).name === 'TimeoutError') wasSlow = true
     else if (seen && !lost) await search()
     else if (!seen) show(main, h('p', { class: 'empty' }, 'The node isn\'t responding. Retrying …'))
   }

@@ -1,6 +1,6 @@
 // @ts-nocheck: older than the checks of tools/lint-js
 // The first page: what is wrong, who does what, what happened.
-import { ask, h } from './dom.js'
+import { ask, h, withCode } from './dom.js'
 import { act } from './act.js'
 import { showsAdvanced } from './advanced.js'
 import { may, path } from './api.js'
@@ -8,6 +8,7 @@ import { backups } from './backups.js'
 import { readSeries, usageCharts } from './charts.js'
 import { handlerTable } from './handlers.js'
 import { command, hint } from './hints.js'
+import { drained, holdsWork } from './outcomes.js'
 import { summary } from './owner.js'
 import { empty, figure, link, loaded } from './parts.js'
 import { releases } from './releases.js'
@@ -36,7 +37,7 @@ function withBotName(message, bots) {
 function problem(p, bots) {
   const cure = cures[p.code]?.(p)
   return h('li', { key: p.code + p.message, 'data-code': p.code },
-    h('p', {}, withBotName(p.message, bots)),
+    h('p', {}, withCode(withBotName(p.message, bots))),
     p.hint && h('p', { class: 'hint' }, hint(p.hint)),
     details[p.code] && h('button', { onclick: () => (location.hash = href(details[p.code])) }, 'Show them'),
     cure && may('operator') && h('button', { onclick: cure[1] }, cure[0]))
@@ -59,21 +60,23 @@ function node(n, st, bot) {
   ].filter(Boolean).join(' · ')
   return h('li', { key: n.id, class: `node ${n.alive ? n.state : 'down'}`, 'data-node': n.id },
     h('div', { class: 'head' },
-      h('b', {}, n.id), h('span', { class: 'role' }, state), n.draining && h('span', { class: 'role' }, 'draining'),
+      h('b', {}, n.id), h('span', { class: 'role' }, state), n.draining && h('span', { class: 'role' }, holdsWork(st, n.id) ? 'draining' : 'drained'),
       h('span', { class: 'facts' }, facts || fate(mine, st)),
       n.alive && st.leader && may('operator') && st.nodes.length > 1 && h('span', { class: 'acts' },
         n.draining
           ? h('button', { onclick: () => undrain(n.id) }, 'Undrain')
-          : h('button', { onclick: () => drain(n.id) }, 'Drain'),
+          : h('button', { onclick: () => drain(n.id, st) }, 'Drain'),
         n.state === 'follower' && !n.lagging && showsAdvanced(st.bots.find((b) => b.name === bot)) &&
           h('button', { onclick: () => act('POST', '/leader/transfer', { to: n.id }, `${n.id} is the leader`) },
             'Make leader'))),
     mine.length > 0 && cells(mine, st))
 }
 
-async function drain(id) {
-  if (await ask(`Drain ${id}?`, 'All its shards move to other nodes, and it gets none until you undrain it. A worker that runs there restarts on another node.', 'Drain')) {
-    act('POST', path`/nodes/${id}/drain`, null, `${id} is drained`)
+async function drain(id, st) {
+  const runsBot = st.bots.some((b) => b.worker?.copies.some((c) => c.node === id && c.state === 'active'))
+  const bot = runsBot ? 'The bot runs there, and restarts on another node at a quiet moment. ' : ''
+  if (await ask(`Drain ${id}?`, `${bot}All its shards move to other nodes, and it gets none until you undrain it.`, 'Drain')) {
+    act('POST', path`/nodes/${id}/drain`, null, `${id} is draining …`, drained(id))
   }
 }
 
@@ -126,7 +129,7 @@ function ofWorker(v, b, draw) {
         h('div', { class: 'heading' }, h('h2', {}, 'Commands'), link('bot', { span: 'day' }, 'All, with charts')),
         h('div', {}, loaded(series, (s) => handlerTable(s.handlers.slice(0, shownCommands), 'day'))),
         h('h2', {}, 'Releases'),
-        h('div', {}, releases(v, b.name, draw))),
+        h('div', {}, releases(v, b.worker, draw))),
       happenings(v)),
     figures(v, b),
     h('div', { key: 'cluster', class: 'columns' }, nodes(v.status, b.name), h('section', {}, worker(b.worker))),

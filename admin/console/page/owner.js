@@ -3,6 +3,7 @@
 import { ask, h } from './dom.js'
 import { act } from './act.js'
 import { may, path } from './api.js'
+import { ofWorker, replaced } from './outcomes.js'
 import { figure, time } from './parts.js'
 import { href } from './route.js'
 import { bytes, ms, number, plural, rate, release, since } from './text.js'
@@ -47,13 +48,22 @@ function missed(worker) {
   return `Events that come while no process runs are skipped, ${reason}.`
 }
 
+const isStopped = (/** @type {Worker} */ worker) => worker.state === 'stopped' && !worker.stop?.ending
+
 const questions = {
-  restart: { label: 'Restart', done: 'Restart requested', detail: 'A new process takes over at a quiet moment.' },
-  stop: {
-    label: 'Stop', done: 'The bot is stopping',
-    detail: 'It stays stopped until you resume it. A command gets a short notice, and never runs.',
+  restart: {
+    label: 'Restart', begun: 'The bot restarts …', detail: 'A new process takes over at a quiet moment.',
+    watch: (/** @type {Worker} */ before) => replaced(before, 'The bot has restarted'),
   },
-  resume: { label: 'Resume', done: 'The bot is starting', detail: 'It starts again.' },
+  stop: {
+    label: 'Stop', begun: 'The bot is stopping …',
+    detail: 'It stays stopped until you resume it. A command gets a short notice, and never runs.',
+    watch: (/** @type {Worker} */ before) => ofWorker(before, isStopped, 'The bot has stopped'),
+  },
+  resume: {
+    label: 'Resume', begun: 'The bot is starting …', detail: 'It starts again.',
+    watch: (/** @type {Worker} */ before) => replaced(before, 'The bot is up'),
+  },
 }
 
 /**
@@ -62,10 +72,11 @@ const questions = {
  */
 function button(worker, action) {
   const { bot } = worker
-  const { label, done } = questions[action]
+  const { label, begun, watch } = questions[action]
   const detail = `${questions[action].detail} ${missed(worker)}`
   const onclick = async () => {
-    if (await ask(`${label} the bot?`, detail, label)) await act('POST', path`/worker/${action}?bot=${bot}`, {}, done)
+    if (!await ask(`${label} the bot?`, detail, label)) return
+    await act('POST', path`/worker/${action}?bot=${bot}`, {}, begun, watch(worker))
   }
   return h('button', { key: action, 'data-action': action, class: action === 'resume' && 'main', onclick }, label)
 }
@@ -147,6 +158,11 @@ const news = ({ restart, why, why_is_loss: isLoss, recent_crashes: recentCrashes
     `${isLoss ? 'Last lost process' : 'Last crash'}: ${why}`),
 ]
 
+/** @param {Status} status */
+const cluster = ({ nodes, leader }) => nodes.length > 1 && h('p', { key: 'cluster', class: 'facts leader' },
+  `${nodes.filter((n) => n.alive).length} of ${nodes.length} nodes are up. `,
+  leader ? `The leader is ${leader.id}.` : 'There is no leader.')
+
 /**
  * @param {Overview} overview
  * @param {Bot} bot
@@ -159,6 +175,7 @@ export function summary(overview, bot, worker) {
       h('h1', {}, h('i', {}), h('bdi', {}, bot.user_name || bot.name), ` ${text}`), controls(worker)),
     stopped(worker),
     figures(worker, overview.errors?.[bot.name] ?? 0),
+    cluster(overview.status),
     news(worker),
     workerParts(worker))
 }

@@ -1,5 +1,5 @@
 // Elements that several pages use.
-import { h } from './dom.js'
+import { h, withCode } from './dom.js'
 import { address, here, href } from './route.js'
 import { clock, full } from './text.js'
 /** @import { Loaded } from './read.js' */
@@ -16,9 +16,9 @@ export const empty = (...text) => h('p', { class: 'empty' }, text)
  * @param {(value: T) => Content} show
  */
 export function loaded({ value, error, status }, show) {
-  if (status === 404) return empty(error)
+  if (status === 404) return empty(withCode(error ?? ''))
   return [
-    error && h('p', { key: 'error', class: 'bad', role: 'alert' }, error),
+    error && h('p', { key: 'error', class: 'bad', role: 'alert' }, withCode(error)),
     value === undefined ? !error && empty('Loading …') : show(value),
   ]
 }

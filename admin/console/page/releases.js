@@ -3,11 +3,12 @@ import { ask, h } from './dom.js'
 import { act } from './act.js'
 import { path, refresh, session } from './api.js'
 import { command } from './hints.js'
+import { ofWorker } from './outcomes.js'
 import { empty, joined, loaded, time } from './parts.js'
 import { reader } from './read.js'
 import { release } from './text.js'
 /** @import { Reader } from './read.js' */
-/** @import { Page } from './types.js' */
+/** @import { Overview, Worker } from './types.js' */
 
 /**
  * @typedef {{ number: number, state: string, why?: string, commit: string, by: string, created_ms: number }} Release
@@ -27,16 +28,18 @@ const action = (list, to) => (to.number < list.current ? 'Roll back' : 'Deploy a
 
 /**
  * rollBack is refused if somebody else has deployed since the list was read.
- * @param {string} bot
+ * @param {Worker} worker
  * @param {ReleaseList} list
  * @param {Release} to
  */
-async function rollBack(bot, list, to) {
+async function rollBack(worker, list, to) {
   const name = release(to.number, to.commit)
   const detail = 'The bot restarts at once with that code. Its files stay as they are.'
   if (!await ask(`Go back to ${name}?`, detail, action(list, to))) return
   const body = { release: to.number, revision: list.revision }
-  await act('POST', path`/releases/rollback?bot=${bot}`, body, `Going back to ${name}`)
+  const runsIt = (/** @type {Worker} */ now) => now.release?.number === to.number && now.state === 'active'
+  const watch = ofWorker(worker, (now) => runsIt(now) && !now.restart, `The bot runs ${name}`)
+  await act('POST', path`/releases/rollback?bot=${worker.bot}`, body, `Going back to ${name} …`, watch)
   refresh()
 }
 
@@ -44,11 +47,11 @@ async function rollBack(bot, list, to) {
 const hasServed = (r) => r.state === 'replaced'
 
 /**
- * @param {string} bot
+ * @param {Worker} worker
  * @param {ReleaseList} list
  * @param {Release} r
  */
-function item(bot, list, r) {
+function item(worker, list, r) {
   const failed = failures.includes(r.state)
   const isCurrent = r.number === list.current
   return h('li', { key: r.number, class: 'head', 'data-release': r.number, 'data-state': r.state },
@@ -56,16 +59,27 @@ function item(bot, list, r) {
     h('span', { class: failed ? 'bad' : isCurrent && 'current' }, r.state.replace('_', ' ')),
     h('span', { class: 'facts' }, joined([r.commit && h('code', {}, r.commit), time(r.created_ms), `by ${r.by}`])),
     session.mayRollBack && hasServed(r) &&
-      h('button', { onclick: () => rollBack(bot, list, r) }, action(list, r)),
+      h('button', { onclick: () => rollBack(worker, list, r) }, action(list, r)),
     r.why && h('small', {}, r.why))
 }
 
-/** @type {Page} */
-export const releases = (overview, bot, draw) => loaded(read(overview, draw, '/releases', { bot }), (list) => {
+/**
+ * @param {Worker} worker
+ * @param {ReleaseList} list
+ */
+function listed(worker, list) {
   if (list.releases.length === 0) return empty('None yet. ', command('botnode deploy'), ' makes one.')
   return [
-    h('ul', { class: 'releases' }, list.releases.toReversed().map((r) => item(bot, list, r))),
+    h('ul', { class: 'releases' }, list.releases.toReversed().map((r) => item(worker, list, r))),
     !session.mayRollBack && list.releases.some(hasServed) &&
       h('p', { class: 'facts' }, 'To roll back here, log in with a token that has the right deploy.'),
   ]
-})
+}
+
+/**
+ * @param {Overview} overview
+ * @param {Worker} worker
+ * @param {() => void} draw
+ */
+export const releases = (overview, worker, draw) =>
+  loaded(read(overview, draw, '/releases', { bot: worker.bot }), (list) => listed(worker, list))

@@ -1,5 +1,6 @@
 // The search: names lead to their pages, and ids and links to the stories of their events.
 import { h } from './dom.js'
+import { errorWithID } from './errors.js'
 import { channelLink, commandLink, empty, guildLink, heading, loaded, userLink } from './parts.js'
 import { reader } from './read.js'
 import { address } from './route.js'
@@ -38,7 +39,7 @@ const result = (kind, what, id) => h('li', { 'data-match': kind.toLowerCase() },
 function byName(overview, bot, draw) {
   const { q } = address().params
   const handlers = readDay(overview, draw, '/series', { bot, span: 'day' }).value?.handlers ?? []
-  const commands = handlers.filter((x) => x.name.toLowerCase().includes(q.toLowerCase()))
+  const commands = handlers.filter((x) => x.name.toLowerCase().includes(q.toLowerCase().replace(/^\//, '')))
   const none = 'Nothing has this name. Only cached guilds, channels and members, and commands that ran in the ' +
     'last day, are found by name. An id or a message link works without the cache.'
   return [
@@ -68,6 +69,8 @@ function named(match, kind, id) {
 /** @type {Page} */
 export function searchPage(overview, bot, draw) {
   const { q, user, channel } = address().params
+  const error = q && errorWithID(overview, draw, { bot, id: q })
+  if (error) return [heading('Error', q), error]
   if (q && !isID.test(q) && !isLinkOrErrorID.test(q)) return byName(overview, bot, draw)
   const id = user || channel || (isID.test(q) && q)
   const match = id ? findID(overview, draw, '/cache/search', { bot, q: id }).value?.matches[0] : undefined

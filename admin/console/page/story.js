@@ -35,6 +35,7 @@ import { ms, since } from './text.js'
  * @property {number} at_ms
  * @property {string} [name]
  * @property {string} [text]
+ * @property {string} [message_id]
  * @property {Step[]} steps
  * @property {Story[]} [followed]
  * @property {Verdict} verdict
@@ -113,6 +114,12 @@ function steps(s) {
       step.took_ms ? bar(step, s.at_ms, length) : null)))
 }
 
+/** @param {Story} s */
+function messageLink({ guild_id: guild = '@me', channel_id: channel, message_id: message }) {
+  const href = `https://discord.com/channels/${guild}/${channel}/${message}`
+  return channel && message && h('a', { href, target: '_blank', rel: 'noreferrer' }, 'Open in Discord')
+}
+
 /**
  * @param {Story} s
  * @param {Names} names
@@ -125,7 +132,7 @@ function story(s, names, open) {
   const followed = s.followed ?? []
   return h('li', { key: s.ref, 'data-story': s.ref ?? '' },
     verdict(s.verdict),
-    h('p', { class: 'facts' }, joined([when, s.type, name, origin(s, names)])),
+    h('p', { class: 'facts' }, joined([when, s.type, name, origin(s, names), messageLink(s)])),
     s.text && h('blockquote', {}, h('bdi', {}, s.text)),
     h('details', { open },
       h('summary', {}, 'Steps'),

@@ -24,7 +24,7 @@ const code = (x) => (x.release ? release(x.release, x.commit) : 'the code in the
 const sentences = {
   started: (x) => [name(x.node), ' started', x.version && `, version ${x.version}`],
   deployed: (x) => [
-    x.release ? `${code(x)} was ${x.code === 'restart' ? 'restarted' : 'deployed'}, and` : 'a new version of the worker',
+    x.release ? `${code(x)} was ${x.code === 'restart' ? 'restarted' : 'deployed'}, and` : 'the bot was restarted, and',
     ' runs on ', name(x.node),
   ],
   rolled_back: (x) => [`the worker went back to ${code(x)} on `, name(x.node)],

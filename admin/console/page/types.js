@@ -17,10 +17,25 @@
  * @property {unknown[]} problems
  * @property {{ id: string } | null} leader
  * @property {boolean} stale
- * @property {{ id: string, backups?: { every_ms: number, last_ms?: number, failed?: string } }[]} nodes
+ * @property {Member[]} nodes
  * @property {{ newest_ms: number, off_machines_ms: number, off_machines_place?: string }} [backups]
  * @property {Bot[]} bots
  * @property {{ bot: string, id: number, total: number, owner: string, state: string }[]} shards
+ *
+ * @typedef {object} Member
+ * @property {string} id
+ * @property {boolean} alive
+ * @property {boolean} [draining]
+ * @property {{ every_ms: number, last_ms?: number, failed?: string }} [backups]
+ *
+ * @typedef {object} Copy
+ * @property {string} id
+ * @property {string} node
+ * @property {string} state
+ * @property {string} [part]
+ * @property {number} [release]
+ * @property {string} [commit]
+ * @property {Usage} [usage]
  *
  * @typedef {object} Bot
  * @property {string} name
@@ -34,7 +49,7 @@
  * @property {string} bot
  * @property {string} state
  * @property {string} where
- * @property {{ state: string, release?: number, commit?: string, usage?: Usage }[]} copies
+ * @property {Copy[]} copies
  * @property {Part[]} [parts]
  * @property {string} [unserved]
  * @property {string} [not_spread]
@@ -84,7 +99,8 @@
  * @typedef {'at_ms' | 'events' | 'runs' | 'failures' | 'p50_ms' | 'p95_ms' | 'requests' | 'limited'} CountField
  * @typedef {CountField | 'memory_bytes' | 'cpu_percent'} PointField
  * @typedef {Record<PointField, number>} Point
- * @typedef {{ step_ms: number, points: Point[], marks: Happening[], handlers: HandlerActivity[] }} Series
+ * @typedef {{ step_ms: number, points: Point[], marks: Happening[], handlers: HandlerActivity[] }} SeriesFields
+ * @typedef {SeriesFields & { p50_ms: number, p95_ms: number }} Series
  *
  * @typedef {'guild' | 'channel' | 'user'} Kind
  * @typedef {{ kind: Kind, id: string, name: string, guild_id?: string, guild_name?: string }} Match

@@ -3,12 +3,14 @@
 import { ask, h } from './dom.js'
 import { act } from './act.js'
 import { may, path } from './api.js'
+import { ofWorker } from './outcomes.js'
 import { row } from './parts.js'
 import { bytes, ms, number, plural, release } from './text.js'
 
 async function endLingering(w) {
   if (!await ask('End the old processes?', 'Their open menus, timers and voice connections end too.', 'End')) return
-  await act('DELETE', path`/worker/lingering?bot=${w.bot}`, null, 'The old processes are ending')
+  await act('DELETE', path`/worker/lingering?bot=${w.bot}`, null, 'The old processes are ending …',
+    ofWorker(w, (now) => !now.copies.some((c) => c.lingers), 'The old processes have ended'))
 }
 
 const count = (name, n) => n > 0 && row(name, number(n), true)

@@ -2,6 +2,7 @@
 import { ask, h } from './dom.js'
 import { act } from './act.js'
 import { may, path } from './api.js'
+import { replaced } from './outcomes.js'
 import { number } from './text.js'
 
 /**
@@ -10,20 +11,22 @@ import { number } from './text.js'
  */
 
 /**
- * @param {string} bot
+ * @param {Worker} worker
  * @param {Part} part
  */
-function restartButton(bot, { name }) {
+function restartButton(worker, { name }) {
   const onclick = async () => {
     if (await ask(`Restart part ${name}?`, 'The other parts serve on.', 'Restart')) {
-      await act('POST', path`/worker/restart?bot=${bot}`, { part: name }, `Restart of part ${name} requested`)
+      const watch = replaced(worker, `Part ${name} has restarted`, name)
+      await act('POST', path`/worker/restart?bot=${worker.bot}`, { part: name }, `Part ${name} restarts …`, watch)
     }
   }
   return h('button', { 'data-action': 'restart-part', 'aria-label': `Restart part ${name}`, onclick }, 'Restart')
 }
 
 /** @param {Worker} worker */
-export function workerParts({ bot, state, parts, not_spread: notSpread }) {
+export function workerParts(worker) {
+  const { state, parts, not_spread: notSpread } = worker
   if (!parts) return null
   const mayRestart = state !== 'stopped' && (may('operator') || may('deploy'))
   const headings = ['Part', 'State', 'Where', 'Release', 'Crashes', 'Unfinished']
@@ -34,7 +37,7 @@ export function workerParts({ bot, state, parts, not_spread: notSpread }) {
     h('td', {}, part.release ? number(part.release) : '–'),
     h('td', {}, number(part.crashes)),
     h('td', {}, number(part.unfinished)),
-    mayRestart && h('td', {}, restartButton(bot, part)))
+    mayRestart && h('td', {}, restartButton(worker, part)))
   return h('div', { key: 'parts', class: 'scroll' },
     notSpread && h('p', { class: 'facts' }, `All parts run on one node: ${notSpread}.`),
     h('table', {},

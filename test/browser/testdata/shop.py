@@ -27,6 +27,12 @@ async def buy(interaction: discord.Interaction) -> None:
         await interaction.response.send_message("Sorry, that went wrong.")
 
 
+@tree.command()
+async def stock(interaction: discord.Interaction) -> None:
+    print("\n".join(f"item {number}" for number in range(700)), flush=True)
+    await interaction.response.send_message("700 items")
+
+
 print(f"the {RELEASE} release opens the shop", flush=True)
 for shelf in range(50):  # more lines than a screen has
     print(f"shelf {shelf} is filled", flush=True)
