@@ -73,7 +73,7 @@ func TestPageIsWhole(t *testing.T) {
 	for _, p := range parts {
 		text := get(t, "/console/"+p.Name()).Body.String()
 		for _, at := range outside.FindAllString(text, -1) {
-			if at != "http://www.w3.org" { // the name of SVG
+			if at != "http://www.w3.org" && at != "https://discord.com" { // the name of SVG, and links to messages
 				t.Errorf("%s names %s", p.Name(), at)
 			}
 		}

@@ -153,3 +153,24 @@ func TestEachReturnHomeWaitsForAQuietMoment(t *testing.T) {
 		}
 	}
 }
+
+func TestANodesDrainWaitsForAQuietMoment(t *testing.T) {
+	r := newRigWith(link.Settings{QuietTimeoutMS: 120_000})
+	c := r.serve()
+	other := fsm.NodeRef{ID: "other", Inc: 1}
+	r.apply(&fsm.Up{Node: other})
+	r.apply(&fsm.Offer{ConsumerRef: rigWorker, Copy: fsm.Copy{ID: 999, Node: other, Supervisor: 999}})
+	hasBegun := func() bool {
+		worker := r.worker()
+		next, _ := worker.Copy(999)
+		return next.State == fsm.CopyStarting || len(r.stops) > 0
+	}
+	c.Handle(nil, link.Message{Op: link.OpUsed})
+	r.apply(&fsm.Drain{ID: c.host.Self.ID, On: true})
+	if r.run(QuietAfter - time.Second); hasBegun() {
+		t.Fatal("the bot moves while a menu is in use")
+	}
+	if r.run(5 * time.Second); !hasBegun() {
+		t.Errorf("the bot stays: %+v", r.worker())
+	}
+}
