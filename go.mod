@@ -19,7 +19,7 @@ require (
 	github.com/hashicorp/golang-lru/v2 v2.0.7
 	github.com/hashicorp/memberlist v0.7.0
 	github.com/hashicorp/raft v1.8.0
-	github.com/hashicorp/raft-boltdb/v2 v2.3.0
+	github.com/hashicorp/raft-boltdb/v2 v2.3.0 // 2.3.1 imports a package that the go-metrics of raft no longer has
 	github.com/hashicorp/raft-wal v0.4.1
 	github.com/klauspost/compress v1.21.1
 	github.com/lib/pq v1.12.3
