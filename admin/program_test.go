@@ -42,3 +42,23 @@ func TestProgramRoutes(t *testing.T) {
 		}
 	}
 }
+
+func TestTrialOfABuild(t *testing.T) {
+	t.Parallel()
+	client := api.Client{BaseURL: serve(t, ServerOptions{Backend: newFake(t).backend()})}
+	for _, tt := range []struct {
+		trial api.BuildTrial
+		want  error
+	}{
+		{api.BuildTrial{Build: "b", Served: []string{"a"}, ForMS: 1000}, nil},
+		{api.BuildTrial{Build: "c", Served: []string{"b", "a"}, ForMS: 1000}, nil},
+		{api.BuildTrial{ForMS: 1000}, errs.ErrBadRequest},
+		{api.BuildTrial{Build: "b"}, errs.ErrBadRequest},
+		{api.BuildTrial{Build: "b", ForMS: maxTrialMS + 1}, errs.ErrBadRequest},
+		{api.BuildTrial{Build: "b", Served: make([]string, 2000), ForMS: 1000}, errs.ErrBadRequest},
+	} {
+		if err := client.BeginTrial(t.Context(), tt.trial); !errors.Is(err, tt.want) {
+			t.Errorf("%s for %d ms: got %v, want %v", tt.trial.Build, tt.trial.ForMS, err, tt.want)
+		}
+	}
+}

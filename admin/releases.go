@@ -38,6 +38,9 @@ func listReleases(q *request) error {
 		out.SomeLackCode = slices.ContainsFunc(b.WorkerNodes(), func(n fsm.WorkerNode) bool { return n.NeedsRelease })
 		out.NoFallback = b.NoFallback(rules)
 		out.NoCanary = b.WhyNoCanary()
+		if b.IsFailing(time.Now().UnixMilli()) {
+			out.Failing = b.Trial.Failure.Evidence
+		}
 		for _, r := range rs.List() {
 			release := describeRelease(&r, trusted)
 			release.SavedFiles = filelist.SavedBeforeMigration(&b.Files, r.Number)

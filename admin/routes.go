@@ -96,6 +96,7 @@ func (s *Server) routes() []route {
 		{"PUT /config", fsm.AdminOperate, putConfig},
 		{"GET /program", fsm.AdminRead, programRoutes{b.Programs}.get},
 		{"GET /program/new-errors", fsm.AdminRead, buildRoutes{b.Builds}.newErrors},
+		{"POST /program/trial", fsm.AdminOperate, beginTrial},
 		{"POST /program/requirements", fsm.AdminOperate, programRoutes{b.Programs}.meetRequirements},
 		{"POST /alert-webhook", fsm.AdminAll, webhookRoutes(s.log).set},
 		{"DELETE /alert-webhook", fsm.AdminAll, webhookRoutes(s.log).drop},

@@ -207,6 +207,7 @@ func TestRoutes(t *testing.T) {
 		{"POST /v1/files", "", 403, "--right deploy", ""},
 		{"GET /v1/files", "", 200, `"files":[]`, "sync"},
 		{"GET /v1/files/archive?path=x", "", 404, "`botnode files list`", "sync"},
+		{"POST /v1/program/trial", `{"build":"b","for_ms":1}`, 200, "", "PutTrial"},
 		{"GET /v1/files/history", "", 200, `"now_ms":5`, ""},
 		{"GET /v1/files/history/archive", "", 400, "either at_ms or before_release", ""},
 		{"GET /v1/files/history/archive?at_ms=1&before_release=1", "", 400, "either at_ms or before_release", ""},
@@ -340,7 +341,7 @@ func TestRoutes(t *testing.T) {
 func TestEveryRouteIsAsked(t *testing.T) {
 	t.Parallel()
 	s := &Server{}
-	if n := len(s.routes()); n != 125 {
+	if n := len(s.routes()); n != 126 {
 		t.Errorf("%d routes: add the new one to TestRoutes, then here", n)
 	}
 }

@@ -162,6 +162,8 @@ var commandTable = []*commandRow{
 
 	// The list of a bot's errors.
 	rowOf[ReportErrors](106, rulesErrors),
+	rowOf[NoteOutcomes](151, RulesTrials),
+	rowOf[PutTrial](152, RulesTrials),
 
 	// Certificates and the cluster's secret.
 	rowOf[InitCA](70, 2),

@@ -49,7 +49,7 @@
 //   - The proxy's clients: client*.go
 //   - Certificates and tokens: certificates*.go, admintokens.go, logins.go, bottokens.go
 //   - Erasures: erase*.go
-//   - The list of errors: errorlist*.go, distinct.go
+//   - The list of errors, and the verdict on new code: errorlist*.go, distinct.go, trial.go
 //
 // Workers:
 //

@@ -132,3 +132,26 @@ func TestErrorsCountUsersByRelease(t *testing.T) {
 	held.must(&Rules{N: RulesCanaryEvidence - 1})
 	held.wantCode(Refused, report(1, ann))
 }
+
+func TestOutcomesAreBounded(t *testing.T) {
+	b := workerBench(t, "")
+	var all []Outcome
+	for release := range uint64(maxOutcomes) {
+		all = append(all, Outcome{Handler: "ping", Release: release, HasWorked: true})
+	}
+	more := []Outcome{{Handler: "ping", IsLate: true}, {Handler: "new", HasWorked: true}}
+	b.must(&NoteOutcomes{Bot: testBot, Outcomes: all}, &NoteOutcomes{Bot: testBot, Outcomes: more})
+	changed, oldest := b.bot().Outcome("ping", 0), b.bot().Outcome("ping", 1)
+	if n := len(b.bot().outcomes); n != maxOutcomes || !changed.HasWorked || !changed.IsLate || oldest.HasWorked {
+		t.Errorf("%d outcomes, with %+v and %+v", n, changed, oldest)
+	}
+}
+
+func TestTheFirstVerdictStays(t *testing.T) {
+	b := workerBench(t, "")
+	b.must(&PutTrial{Bot: testBot, Trial: Trial{Failure: NewError{ID: "first"}, IsAlerted: true}})
+	b.wantCode(Old, &PutTrial{Bot: testBot, Trial: Trial{Failure: NewError{ID: "second"}}})
+	if got := b.bot().Trial; got.Failure.ID != "first" || !got.IsAlerted {
+		t.Errorf("the trial is %+v", got)
+	}
+}

@@ -2,16 +2,19 @@ package fsm
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/zeebo/xxh3"
 
 	"github.com/botnode/botnode/internal/diagnostics/errpattern"
+	"github.com/botnode/botnode/internal/events/origin"
 )
 
-// This file says which errors speak against a new release of a worker, or a new build of a bot in Go: those that
-// several users have met in it, and that no old one has had. One user of the old release with the same trouble excuses
-// the new one: the cause is then a service that is down for all, or has always been there.
+// This file has the one rule by which new code is judged, be it a worker's release, its canary, or a build of a bot in
+// Go. A command speaks against the code if it has worked in older code, and now several users meet a new error in it,
+// or get no answer. One user of the old code with the same trouble excuses the new one: the cause is then a service
+// that is down for all, or has always been there.
 
 const (
 	// SeveralUsers is how many different users it takes. One user who keeps trying says little about a release.
@@ -40,21 +43,82 @@ type ErrorTrial struct {
 	HasServedBefore func(release uint64) bool
 }
 
+// TrialOfBuild returns the trial of a version of a Go program. served names the versions to compare it with.
+func TrialOfBuild(version string, began int64, served []string) ErrorTrial {
+	hasServedBefore := func(number uint64) bool {
+		isMeant := func(old string) bool { return old != version && BuildNumber(old) == number }
+		return slices.ContainsFunc(served, isMeant)
+	}
+	return ErrorTrial{Release: BuildNumber(version), Began: began, HasServedBefore: hasServedBefore}
+}
+
 // NewError is a group of errors that speaks against a release. Evidence quotes no user.
 type NewError struct{ ID, Evidence string }
 
-// NewErrors returns the groups that speak against a release now.
-func (l ErrorList) NewErrors(t ErrorTrial) (found []NewError) {
-	for _, g := range l {
+// NewErrors returns the groups of a bot's errors that speak against a release now.
+func (s *State) NewErrors(b *Bot, t ErrorTrial) (found []NewError) {
+	for _, g := range b.Errors() {
 		own, _ := g.InRelease(t.Release)
 		users := own.Users.Count()
 		isPast := own.Last < t.Began // a release that has failed may be tried again
-		if users < SeveralUsers || isPast || t.oldReleaseHasHad(l, g) {
+		if users < SeveralUsers || isPast {
 			continue
 		}
-		found = append(found, NewError{ID: g.ID, Evidence: describeError(g, users)})
+		// Older rules keep no outcomes, and all that is known then is that the error is new.
+		hasWorked := b.outcomeIn(g.Handler, t.HasServedBefore).HasWorked || !s.hasRules(RulesTrials)
+		switch {
+		case g.isSilence() && b.HasFallenSilent(g.Handler, t.Release, t.HasServedBefore):
+			found = append(found, NewError{ID: g.ID, Evidence: describeSilence(g, users)})
+		case !g.isSilence() && hasWorked && !t.oldReleaseHasHad(b.Errors(), g):
+			found = append(found, NewError{ID: g.ID, Evidence: describeError(g, users)})
+		}
 	}
 	return found
+}
+
+// isSilence reports whether the group has the uses of a command that has given no answer.
+func (g *ErrorGroup) isSilence() bool { return g.Kind == "unanswered" }
+
+// HasFallenSilent reports whether a slash command has answered nobody in a release, though it has answered its last
+// user in time in the releases for which isOld is true.
+func (b *Bot) HasFallenSilent(handler string, release uint64, isOld func(release uint64) bool) bool {
+	old := b.outcomeIn(handler, isOld)
+	return old.HasWorked && !old.IsLate && !b.Outcome(handler, release).HasWorked
+}
+
+// outcomeIn returns whether a command has worked in any old release, and whether its last use in those was late.
+func (b *Bot) outcomeIn(handler string, isOld func(release uint64) bool) (sum Outcome) {
+	for _, o := range b.outcomes {
+		if o.Handler == handler && isOld(o.Release) {
+			sum = sum.After(o)
+		}
+	}
+	return sum
+}
+
+// Suspicions has the time since which each group of errors has spoken against a release, in milliseconds of any one
+// clock. The zero value is empty.
+type Suspicions map[string]int64
+
+// Judge takes in the errors that speak against the release now. It returns one that has done so for SuspicionMS, or
+// zero. Unless isWatching, only the errors that are suspected already count.
+func (s *Suspicions) Judge(found []NewError, now int64, isWatching bool) (failure NewError) {
+	if *s == nil {
+		*s = Suspicions{}
+	}
+	maps.DeleteFunc(*s, func(id string, _ int64) bool {
+		return !slices.ContainsFunc(found, func(e NewError) bool { return e.ID == id })
+	})
+	for _, e := range found {
+		since, isSuspected := (*s)[e.ID]
+		if isSuspected && now-since >= SuspicionMS {
+			return e
+		}
+		if !isSuspected && isWatching {
+			(*s)[e.ID] = now
+		}
+	}
+	return NewError{}
 }
 
 // oldReleaseHasHad reports whether an earlier release has had the error of a group. It goes by the text and the
@@ -99,4 +163,9 @@ func describeError(g *ErrorGroup, users int) string {
 		what += " at " + g.Place
 	}
 	return fmt.Sprintf("%d users have met error %s (%s), which no old release has had for a day", users, g.ID, what)
+}
+
+func describeSilence(g *ErrorGroup, users int) string {
+	return fmt.Sprintf("%d users have waited in vain for an answer to %s (error %s), and nobody has got one; "+
+		"the old release did answer it", users, origin.TypedCommand(g.Handler), g.ID)
 }

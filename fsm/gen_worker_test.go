@@ -275,6 +275,8 @@ func (g *gen) files(b *Bot, cp Copy) Command {
 		&SetHeartbeat{SetAlertWebhook{b.Name, g.near(b.Heartbeat.Rev), "url"[:g.n("url", 0, 3)]}},
 		&NoteBackup{BackupMark{uint64(g.n("index", 0, 3)), 1, BackupPlace(g.n("place", 0, 2))}},
 		&NoteFiles{b.Name, "ab"[g.n("fingerprint", 0, 1):]},
+		&NoteOutcomes{b.Name, []Outcome{{"ping", g.near(1), g.n("worked", 0, 1) == 1, g.n("late", 0, 1) == 1}}},
+		&PutTrial{b.Name, Trial{g.near(b.Trial.Rev), 2, "new", []string{"old"}, 3, 4, NewError{"id", "why"}, true}},
 		&StartExec{exec, g.n("alone", 0, 1) == 1},
 		&ExecInRelease{exec, g.near(b.Releases.Current)},
 		&BeginMigration{exec},

@@ -146,6 +146,8 @@ func samples() map[Kind]Command {
 		&ChangeFoundPaths{Bot: "b", Node: joe, Rev: 1, Add: dataPaths, Drop: []string{"a"}},
 		&ReportTies{Bot: "b", Node: joe, Outside: []string{"/a"}, MajorityStops: true},
 		&NoteFiles{Bot: "b", Fingerprint: "f"},
+		&NoteOutcomes{Bot: "b", Outcomes: []Outcome{{Handler: "ping", Release: 2, HasWorked: true}}},
+		&PutTrial{Bot: "b", Trial: Trial{1, 2, "new", []string{"old"}, 3, 4, NewError{"id", "why"}, true}},
 		&ChangePaths{Bot: "b", Old: dataPaths, New: []string{"a", "b"}},
 		&ReturnWorker{"b", RecentMoves{joe, 1, 2}},
 		&ReportPort{"b", 1, 2},

@@ -233,7 +233,7 @@ func retainsBytes(cmd Command) bool {
 		return false
 	case *RememberAnswers, *Offer, *BeginCopy, *UpdateCopy, *Leave, *Ack, *RestartConsumer, *DropConsumer,
 		*ReportHazard, *DescribeCopy, *EndLingering, *ReportUse, *ReportFindings, *PutDeferral, *AddHistory,
-		*ReportErrors:
+		*ReportErrors, *NoteOutcomes, *PutTrial:
 		return false
 	case *SetUpWorker, *ReportFolder, *ReportInstall, *WriteFiles, *ClaimFiles, *ResetFiles, *Rollback, *EndTrial,
 		*ChangePaths, *ReportFileLimits, *ReportDisk, *ChangeEnv, *SetPlainNames, *LaunchPart, *JudgeCanary,

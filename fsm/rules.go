@@ -77,6 +77,10 @@ const RulesOrderedUpdates = 13
 // RulesFileHistory lets the nodes keep a history of the workers' files, on their disks and in S3.
 const RulesFileHistory = 13
 
+// RulesTrials are the first rules under which the state knows how each command has fared in each release, and the
+// verdict on the newest one.
+const RulesTrials = 13
+
 // rulesSettings are the first rules under which a bot's settings override the nodes' flags for workers and alerts.
 const rulesSettings = 10
 

@@ -62,6 +62,18 @@ var addedFields = [...]savedField{
 		field:   func(b *Bot) *[]string { return &b.Files.BackedUp },
 		wire:    codec.strings,
 	},
+	9: addedField[Bot, Trial]{
+		rules:   RulesTrials,
+		holders: (*State).botsAndRemoved,
+		field:   func(b *Bot) *Trial { return &b.Trial },
+		wire:    func(x codec, t *Trial) { t.wire(x) },
+	},
+	10: addedField[Bot, []Outcome]{
+		rules:   RulesTrials,
+		holders: (*State).botsAndRemoved,
+		field:   func(b *Bot) *[]Outcome { return &b.outcomes },
+		wire:    wireOutcomes,
+	},
 }
 
 // savedField is an addedField of any type.

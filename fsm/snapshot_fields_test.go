@@ -33,6 +33,12 @@ func TestGoldenAddedFields(t *testing.T) {
 	b = workerBench(t, "")
 	b.bot().HasForgottenPermit = true
 	lines.Add("Bot.HasForgottenPermit", b.state.encodeAddedFields())
+	b = workerBench(t, "")
+	b.must(&PutTrial{Bot: testBot, Trial: Trial{0, 2, "new", []string{"old"}, 3, 4, NewError{"id", "why"}, true}})
+	lines.Add("Bot.Trial", b.state.encodeAddedFields())
+	b = workerBench(t, "")
+	b.must(&NoteOutcomes{Bot: testBot, Outcomes: []Outcome{{Handler: "ping", Release: 2, HasWorked: true}}})
+	lines.Add("Bot.outcomes", b.state.encodeAddedFields())
 	golden(t, "fields.txt", lines.String())
 }
 

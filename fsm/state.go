@@ -206,6 +206,9 @@ type Bot struct {
 	Superseded uint64
 	// RefusedMoves are the moves of shards after which Discord has refused to resume the session.
 	RefusedMoves RefusedMoves
+	// Trial and outcomes serve to judge the bot's newest code. The outcome that has changed last comes last.
+	Trial    Trial
+	outcomes []Outcome
 
 	botReaders
 	interruptions

@@ -13,10 +13,11 @@ func (cs *consumers) CanaryPart() *Consumer {
 	return nil
 }
 
-// HasServedBefore reports whether a canary may be compared with a release: the previous one, or an older one that is
-// still kept and wasn't rolled back.
+// HasServedBefore reports whether the current release may be compared with another: the previous one, or an older one
+// that is still kept and wasn't rolled back.
 func (rs *Releases) HasServedBefore(number uint64) bool {
-	return number == rs.Previous || (number < rs.Previous && rs.inState(number, ReleaseReplaced) != nil)
+	older := rs.inState(number, ReleaseReplaced)
+	return number == rs.Previous || (number < rs.Previous && older != nil && !older.WasRolledBack)
 }
 
 // WhyNoCanary says why the new release that is being deployed reaches all parts of a spread worker at once. It returns

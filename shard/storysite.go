@@ -13,13 +13,13 @@ type Locator interface {
 	Site(e *fsm.Entry, handler string) stack.Stack
 }
 
-// locate adds the command and the place in the code to the record of a run that has gone wrong. The list of errors
-// shows them.
+// locate adds the command to the record of a run, and the place in the code if the run has gone wrong. The list of
+// errors shows them, and judges a build by its commands.
 func (m *Manager) locate(e *fsm.Entry, run *story.Run) {
+	run.Command = m.command(e, run.Handler)
 	if run.Err == "" && run.RefusedAt == nil {
 		return
 	}
-	run.Command = m.command(e, run.Handler)
 	if b := m.bots[e.Bot]; b != nil && run.Stack == nil {
 		if l, ok := b.Handlers.(Locator); ok {
 			run.Stack = l.Site(e, run.Handler)

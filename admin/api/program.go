@@ -38,8 +38,23 @@ type NewError struct {
 	Evidence string `json:"evidence"`
 }
 
-// NewErrors judges the node's build as a worker's canary is judged. trial is how long ago its deploy began, and served
+// NewErrors judges the node's build as a worker's release is judged. trial is how long ago its deploy began, and served
 // names the earlier builds to compare it with.
 func (c *Client) NewErrors(ctx context.Context, trial time.Duration, served []string) (out []NewError, err error) {
 	return out, c.get(ctx, "/program/new-errors", url.Values{"trial": {trial.String()}, "served": served}, &out)
+}
+
+// BuildTrial is the body of POST /v1/program/trial.
+type BuildTrial struct {
+	// Build is the version of the program that is being deployed. Served names the earlier ones to compare it with.
+	Build  string   `json:"build"`
+	Served []string `json:"served"`
+	// ForMS is how long the build is on trial.
+	ForMS int64 `json:"for_ms"`
+}
+
+// BeginTrial has the cluster judge a new build of a bot in Go. If the build fails, the status has a problem, and an
+// alert goes out. Nothing is rolled back.
+func (c *Client) BeginTrial(ctx context.Context, t BuildTrial) error {
+	return c.post(ctx, "/program/trial", t, nil)
 }

@@ -73,6 +73,8 @@ type ReleaseList struct {
 	SomeLackCode bool `json:"some_lack_code,omitempty"`
 	// NoFallback says why a release on trial wouldn't be rolled back if it kept crashing, or is "".
 	NoFallback string `json:"no_fallback,omitempty"`
+	// Failing says which command of the current release fails for its users, though it has worked before, or is "".
+	Failing string `json:"failing,omitempty"`
 	// NoCanary says why the release that is being deployed reaches all parts of a spread bot at once, or is "".
 	NoCanary string    `json:"no_canary,omitempty"`
 	Worker   Serving   `json:"worker"`

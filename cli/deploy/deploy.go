@@ -93,7 +93,7 @@ func (a CodeCommands) deploy() *cobra.Command {
 			"A first deploy offers to send files such as .env and config.json as secrets, " +
 			"and to run the build script of package.json.\n\n" +
 			"Returns when the release serves. Exits with 4 if it fails to install, with 5 if it doesn't get ready, " +
-			"with 6 if it keeps crashing during --watch, and with 7 if its migration fails. " +
+			"with 6 if it keeps crashing or fails for its users during --watch, and with 7 if its migration fails. " +
 			"The deploy continues if the command is interrupted.\n\n" +
 			"A bot of the Go framework is built on this computer, and replaces one node after the other, over ssh. " +
 			"If that is interrupted, run it again.",
@@ -121,8 +121,8 @@ func (a CodeCommands) deploy() *cobra.Command {
 			"also allows the release to move or remove such files")
 	yes := fs.Bool("yes", false,
 		"deploy although the folder has the Discord token of another bot, as of one for tests, or another project's id")
-	watch := fs.Duration("watch", 0, "how long to watch the release for crashes, at most until its trial ends; "+
-		"a bot in Go is watched for new errors too")
+	watch := fs.Duration("watch", 0, "how long to watch the release, at most until its trial ends; "+
+		"it is rolled back if a command that has worked before fails for three users")
 	inspect.AddWaitFlags(fs)
 	return deploying(a.Caller, c, func(ctx context.Context, n *remote.AnyNode, args []string) (any, error) {
 		var err error

@@ -32,34 +32,44 @@ func (a CodeCommands) rollback() *cobra.Command {
 		if err != nil {
 			return nil, err
 		}
-		if r.number, err = rollbackTarget(&r.list, args); err != nil {
-			return nil, err
-		}
-		r.id = backup.FindRelease(&r.list, r.number).ID
-		err = n.Ask(ctx, func(ctx context.Context, c *api.Client) error {
-			return c.Releases().Rollback(ctx, r.number, r.list.Revision)
-		})
+		number, err := rollbackTarget(&r.list, args)
 		if err != nil {
 			return nil, err
 		}
-		if r.number == 0 && !r.list.OwnCode { // the migration of a first deploy is ended, and no start follows
-			err := r.Ask(ctx, r.readList)
-			r.Printf("the deploy is cancelled, and the bot doesn't run until another succeeds\n")
-			return rolloutResult{Current: r.list.Current, Worker: r.list.Worker}, err
-		}
-		r.warnOfMigratedFiles(func(release api.Release) bool {
-			servedLast := release.Number == r.list.Current || hasServed(release) && !release.WasRolledBack
-			return release.Number > r.number && servedLast
-		})
-		r.tellOfEarlierCommand()
-		left := r.list.Current
-		result, err := r.follow(ctx, 0)
-		if err == nil {
-			r.tellOfWrittenFiles(ctx, left)
+		result, err := r.goBack(ctx, number)
+		if hasCode := number != 0 || r.before.OwnCode; err == nil && hasCode {
 			a.BackUpProject(ctx, &n.Client, n.Printer, api.OccasionRollback) // or a restore would undo the rollback
 		}
 		return result, err
 	})
+}
+
+// goBack asks for a rollback to a release, and follows it.
+func (r *rollout) goBack(ctx context.Context, number uint64) (any, error) {
+	r.number = number
+	r.id = backup.FindRelease(&r.list, r.number).ID
+	err := r.Ask(ctx, func(ctx context.Context, c *api.Client) error {
+		return c.Releases().Rollback(ctx, r.number, r.list.Revision)
+	})
+	if err != nil {
+		return nil, err
+	}
+	if r.number == 0 && !r.list.OwnCode { // the migration of a first deploy is ended, and no start follows
+		err := r.Ask(ctx, r.readList)
+		r.Printf("the deploy is cancelled, and the bot doesn't run until another succeeds\n")
+		return rolloutResult{Current: r.list.Current, Worker: r.list.Worker}, err
+	}
+	r.warnOfMigratedFiles(func(release api.Release) bool {
+		servedLast := release.Number == r.list.Current || hasServed(release) && !release.WasRolledBack
+		return release.Number > r.number && servedLast
+	})
+	r.tellOfEarlierCommand()
+	left := r.list.Current
+	result, err := r.follow(ctx, 0)
+	if err == nil {
+		r.tellOfWrittenFiles(ctx, left)
+	}
+	return result, err
 }
 
 // tellOfWrittenFiles prints how to undo what a release that no longer serves has done to the replicated files.

@@ -34,6 +34,7 @@ const (
 	startingWait = 5 * time.Second
 
 	hintWorkerOutput = "`botnode logs` shows the worker's output"
+	hintErrors       = "`botnode errors` shows the errors"
 )
 
 // deployFailures describe the states in which a deploy has failed.
@@ -48,7 +49,7 @@ var deployFailures = map[string]struct {
 	},
 	api.ReleaseStartFailed:  {"didn't get ready", hintWorkerOutput, exitStartFailed},
 	api.ReleaseCrashed:      {"kept crashing", hintWorkerOutput, exitCrashed},
-	api.ReleaseCanaryFailed: {"failed in its first part", "`botnode errors` shows the errors", exitCrashed},
+	api.ReleaseCanaryFailed: {"failed in its first part", hintErrors, exitCrashed},
 	api.ReleaseMigrationFailed: {
 		"failed in its migration",
 		"the replicated files are as before; check other data that the migration changes, and deploy again",
@@ -154,7 +155,12 @@ func (r *rollout) follow(ctx context.Context, watch time.Duration) (any, error) 
 	if err := r.watchTrial(ctx, watch); err != nil {
 		return nil, err
 	}
-	err := r.outcome(ctx)
+	var err error
+	if watch > 0 && r.isFailing() {
+		err = r.giveUp(ctx)
+	} else {
+		err = r.outcome(ctx)
+	}
 	return rolloutResult{r.release(), r.list.Current, r.list.Worker}, err
 }
 
@@ -206,8 +212,34 @@ func (r *rollout) watchTrial(ctx context.Context, watch time.Duration) error {
 	r.Printf("watching it for up to %s\n", terminal.DurationText(watch))
 	end := time.Now().Add(watch)
 	return r.until(ctx, func() bool {
-		return !r.isOnTrial() || r.list.Phase == api.PhaseCrashing || time.Now().After(end)
+		return !r.isOnTrial() || r.isFailing() || r.list.Phase == api.PhaseCrashing || time.Now().After(end)
 	})
+}
+
+// isFailing reports whether the release runs, and a command that has worked before fails in it.
+func (r *rollout) isFailing() bool { return r.list.Failing != "" && r.list.Current == r.number }
+
+// giveUp rolls back a release that fails for its users, and returns the command's error.
+func (r *rollout) giveUp(ctx context.Context) error {
+	text := backup.ReleaseTitle(r.release()) + " fails for its users: " + r.list.Failing
+	r.Printf("%s\n", terminal.Visible(text))
+	switch {
+	case r.list.NoFallback != "":
+		text += "\nit isn't rolled back, because " + r.list.NoFallback
+	case r.list.Next != 0:
+		text += "\nit isn't rolled back, because another deploy is under way"
+	default:
+		back := &rollout{AnyNode: r.AnyNode, before: r.list, list: r.list, installs: r.installs, begun: time.Now()}
+		back.restart.Printer = r.Printer
+		back.restart.Absence = r.restart.Absence
+		_, err := back.goBack(ctx, r.list.Previous)
+		r.list = back.list
+		if err != nil {
+			return fmt.Errorf("%s\nits rollback has failed too: %w", text, err)
+		}
+		text += "\nit was rolled back, and " + servingText(&r.list)
+	}
+	return errs.WithHint(terminal.CodedError{Err: errors.New(text), Code: exitCrashed}, hintErrors)
 }
 
 func (r *rollout) isOnTrial() bool { return r.release().State == api.ReleaseTrial }

@@ -28,7 +28,7 @@ var (
 // GoBot is a bot of the Go framework that setup has installed. Its methods need ssh, but no node that works.
 type GoBot struct {
 	r *run
-	// Watch is how long a change is watched for crashes and new errors, after all nodes have got ready with it.
+	// Watch is how long a change is watched for crashes and new errors, once all nodes have got ready with it.
 	Watch time.Duration
 }
 

@@ -10,7 +10,6 @@ import (
 	"testing/fstest"
 	"time"
 
-	"github.com/botnode/botnode/admin/api"
 	"github.com/botnode/botnode/internal/operator/errs"
 )
 
@@ -192,29 +191,6 @@ func TestBotInAWorkspaceIsInGo(t *testing.T) {
 		err := Run(t.Context(), Options{Dir: filepath.Join(root, folder), Env: env})
 		if got := errs.Hint(err); got != "for example: "+want {
 			t.Errorf("in %s, a setup without hosts ends with %v, and the hint %q", folder, err, got)
-		}
-	}
-}
-
-func TestAnErrorHasToLastToFailABuild(t *testing.T) {
-	t.Parallel()
-	first := api.NewError{ID: "1", Evidence: "first"}
-	second := api.NewError{ID: "2", Evidence: "second"}
-	suspected := suspicions{}
-	for _, tt := range []struct {
-		at         time.Duration
-		found      []api.NewError
-		isWatching bool
-		want       string
-	}{
-		{0, []api.NewError{first}, true, ""},
-		{time.Second, nil, true, ""}, // an old build has had it too
-		{suspicionTime, []api.NewError{first}, true, ""},
-		{suspicionTime + time.Second, []api.NewError{second, first}, false, ""},
-		{4 * suspicionTime, []api.NewError{second, first}, false, "first"},
-	} {
-		if got := suspected.judge(tt.found, time.Time{}.Add(tt.at), tt.isWatching); got != tt.want {
-			t.Errorf("after %s: got %q, want %q", tt.at, got, tt.want)
 		}
 	}
 }

@@ -36,6 +36,8 @@ type rolling struct {
 	target *goTarget
 	// isTrial says that the target is new: a crash ends the rolling restart, and the program gets its intents.
 	isTrial bool
+	// watchTime is GoBot.Watch.
+	watchTime time.Duration
 	// lastOutput has what a failed process has printed, by its host. The next node there lists that as an error.
 	lastOutput map[*machine]string
 
@@ -122,6 +124,7 @@ func (g *rolling) restartAll(ctx context.Context) error {
 			return fmt.Errorf("%w on %s: its process has ended", ErrStart, g.failed.host)
 		case g.isTrial && !g.hasRequirements && fresh != nil:
 			g.hasRequirements = true
+			g.beginTrial(ctx, fresh)
 			err = g.meetRequirements(ctx, fresh)
 		case isDone:
 			return nil

@@ -26,15 +26,11 @@ func (b *GoBot) change(ctx context.Context, target goTarget) error {
 	trial := newRolling(r)
 	trial.target = &target
 	trial.isTrial = true
+	trial.watchTime = b.Watch
 	if err := trial.prepare(ctx); err != nil {
 		return err
 	}
-	err := trial.reachAll(ctx)
-	if err == nil && b.Watch > 0 {
-		if err = trial.watch(ctx, b.Watch); err == nil {
-			err = trial.reachAll(ctx) // a host may have been lost meanwhile
-		}
-	}
+	err := trial.try(ctx)
 	if errors.Is(err, ErrStart) || errors.Is(err, ErrCrash) || errors.Is(err, ErrFailing) {
 		return trial.putBack(ctx, err)
 	}
@@ -54,6 +50,21 @@ func (b *GoBot) change(ctx context.Context, target goTarget) error {
 			"until you run `botnode upgrade finalize`\n")
 	}
 	return nil
+}
+
+// try brings the target to all nodes, and watches it there if that was asked for.
+func (g *rolling) try(ctx context.Context) error {
+	if g.watchTime <= 0 {
+		return g.reachAll(ctx)
+	}
+	if err := g.reachAll(ctx); err != nil {
+		return err
+	}
+	g.printf("watching it for %s\n", g.watchTime)
+	if err := g.watch(ctx, g.watchTime); err != nil {
+		return err
+	}
+	return g.reachAll(ctx) // a host may have been lost meanwhile
 }
 
 // reachAll returns when all nodes run the trial's target, or are marked as outdated.

@@ -2,6 +2,7 @@ package setup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,36 +16,44 @@ import (
 	"github.com/botnode/botnode/internal/operator/errs"
 )
 
-// This file looks at what a new build of a bot in Go does, once all nodes run it.
+// This file looks at what a new build of a bot in Go does for its users.
 
-const suspicionTime = fsm.SuspicionMS * time.Millisecond
+// buildTrial is how long the cluster judges a new build, beyond the time of --watch.
+const buildTrial = 5 * time.Minute
 
-// suspicions has the time since which each group of errors has spoken against a build.
-type suspicions map[string]time.Time
-
-// judge takes in the errors that speak against the build now. It returns the evidence of one that has done so for
-// suspicionTime, or "". Once the watch is over, only the errors that are suspected already count.
-func (s suspicions) judge(found []api.NewError, now time.Time, isWatching bool) (evidence string) {
-	maps.DeleteFunc(s, func(id string, _ time.Time) bool {
-		return !slices.ContainsFunc(found, func(e api.NewError) bool { return e.ID == id })
-	})
-	for _, e := range found {
-		since, isSuspected := s[e.ID]
-		if isSuspected && now.Sub(since) >= suspicionTime {
-			return e.Evidence
-		}
-		if !isSuspected && isWatching {
-			s[e.ID] = now
-		}
-	}
-	return ""
+// isNewBuild reports whether the target has other code than the hosts have accepted, and is no rollback.
+func (g *rolling) isNewBuild() bool {
+	previous := g.target.Previous
+	return previous != nil && previous.Name == g.found.accepted().Build.Name
 }
 
-// watch returns an error if a node crashes within some time, or if the build fails as a worker's canary would.
+// servedBuilds names the builds with which a new one is compared.
+func (g *rolling) servedBuilds() []string {
+	before := g.found.accepted()
+	served := []string{before.Build.Name}
+	if before.Previous != nil {
+		served = append(served, before.Previous.Name)
+	}
+	return served
+}
+
+// beginTrial has the cluster judge a new build, which it goes on doing after this command has ended.
+func (g *rolling) beginTrial(ctx context.Context, at *goNode) {
+	if !g.isNewBuild() || at.status.Rules < fsm.RulesTrials {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
+	defer cancel()
+	lasts := buildTrial + g.watchTime
+	trial := api.BuildTrial{Build: g.target.Build.Name, Served: g.servedBuilds(), ForMS: lasts.Milliseconds()}
+	if err := g.client(at.machine).BeginTrial(ctx, trial); err != nil && !errors.Is(err, context.Canceled) {
+		g.printf("note: the status won't tell if this build fails for its users: %s\n", err.Error())
+	}
+}
+
+// watch returns an error if a node crashes within some time, or if a new build fails for its users.
 func (g *rolling) watch(ctx context.Context, duration time.Duration) error {
-	g.printf("watching it for %s\n", duration)
-	isJudged := g.target.Build.Name != g.found.accepted().Build.Name
-	suspected := suspicions{}
+	var suspected fsm.Suspicions
 	for end := time.Now().Add(duration); time.Now().Before(end) || len(suspected) > 0; {
 		isWatching := time.Now().Before(end)
 		if err := pause.For(ctx, observeEvery); err != nil {
@@ -56,34 +65,33 @@ func (g *rolling) watch(ctx context.Context, duration time.Duration) error {
 		if g.failed != nil {
 			return fmt.Errorf("%w on %s", ErrCrash, g.failed.host)
 		}
-		if !isJudged {
+		if !g.isNewBuild() {
 			continue
 		}
 		found, err := g.newErrors(ctx)
 		if err != nil { // the next round asks again
 			continue
 		}
-		if evidence := suspected.judge(found, time.Now(), isWatching); evidence != "" {
-			return fmt.Errorf("%w: %s", ErrFailing, evidence)
+		if failure := suspected.Judge(found, time.Since(g.began).Milliseconds(), isWatching); failure.ID != "" {
+			return fmt.Errorf("%w: %s", ErrFailing, failure.Evidence)
 		}
 	}
 	return nil
 }
 
-// newErrors asks a node for the errors that speak against the target's build.
-func (g *rolling) newErrors(ctx context.Context) ([]api.NewError, error) {
-	at := g.first(func(n *goNode) bool { return n.isReady })
+// newErrors asks a node that runs the target's build for the errors that speak against it.
+func (g *rolling) newErrors(ctx context.Context) (found []fsm.NewError, err error) {
+	at := g.first(func(n *goNode) bool { return n.isReady && n.isRestarted() })
 	if at == nil {
 		return nil, errs.ErrNotHealthy
 	}
-	before := g.found.accepted()
-	served := []string{before.Build.Name}
-	if before.Previous != nil {
-		served = append(served, before.Previous.Name)
-	}
 	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
 	defer cancel()
-	return g.client(at.machine).NewErrors(ctx, time.Since(g.began), served)
+	all, err := g.client(at.machine).NewErrors(ctx, time.Since(g.began), g.servedBuilds())
+	for _, e := range all {
+		found = append(found, fsm.NewError(e))
+	}
+	return found, err
 }
 
 // noteStrandedTimers says which pending timers a node's program has no function for.

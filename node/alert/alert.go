@@ -1,5 +1,5 @@
-// Package alert (not public API) tells a Discord webhook of new groups of errors, and of a cluster that isn't ok: see
-// docs/design/errorlist.md. It also tells a monitor that a bot is up.
+// Package alert (not public API) tells a Discord webhook of new groups of errors, of a failing release, and of a
+// cluster that isn't ok: see docs/design/errorlist.md. It also tells a monitor that a bot is up.
 package alert
 
 import (
@@ -76,7 +76,11 @@ func (a *Alerter) Run(ctx context.Context) {
 		for _, to := range a.webhooks {
 			a.alertHealth(ctx, to, &st, now)
 		}
-		if st.State == "leader" && !st.Stale && !now.Before(a.errorsAt) {
+		if st.State != "leader" || st.Stale {
+			return
+		}
+		a.alertFailingCode(ctx, byBot, &st, now)
+		if !now.Before(a.errorsAt) {
 			a.alertErrors(ctx, byBot, &st, now)
 		}
 	})
@@ -134,6 +138,23 @@ func (a *Alerter) alertHealth(ctx context.Context, to *webhook, st *api.Status, 
 		to.told = nil
 	} else {
 		to.told = append(to.told, untold...)
+	}
+}
+
+// alertFailingCode tells at once of new code that has failed its trial, and has the cluster mark that as sent.
+func (a *Alerter) alertFailingCode(ctx context.Context, byBot map[string]Options, st *api.Status, now time.Time) {
+	for bot, o := range byBot {
+		var trial fsm.Trial
+		a.State.View(func(s *fsm.State) {
+			if b := s.Bot(bot); b != nil && b.IsFailing(now.UnixMilli()) {
+				trial = b.Trial
+			}
+		})
+		isDue := trial.Failure.ID != "" && !trial.IsAlerted
+		if isDue && a.send(ctx, a.webhooks[o.URL], failingCodeMessage(st, bot, &trial)) {
+			trial.IsAlerted = true
+			_, _ = a.State.Command(ctx, &fsm.PutTrial{Bot: bot, Trial: trial}) // if this fails, it is sent again
+		}
 	}
 }
 

@@ -59,6 +59,12 @@ func healthMessage(st *api.Status) string {
 		clusterName(st), st.Health, literal(st.ID), literal(strings.Join(symptoms(st), ", ")))
 }
 
+func failingCodeMessage(st *api.Status, bot string, t *fsm.Trial) string {
+	return fmt.Sprintf("Bot %s of cluster %s **fails for its users** since %s: %s\n"+
+		"`botnode errors %s` has the details, and `botnode rollback` goes back.",
+		literal(bot), clusterName(st), literal(t.Code()), literal(t.Failure.Evidence), t.Failure.ID)
+}
+
 func errorsMessage(st *api.Status, bot string, groups fsm.ErrorList, withText bool) string {
 	var out strings.Builder
 	fmt.Fprintf(&out, "Bot %s of cluster %s has **%s**:\n",

@@ -32,7 +32,10 @@ type Collector struct {
 	// Others gets the records of the events that a lost node has interrupted, if this node has reported them.
 	Others story.Recorder
 
-	counted countedEvents
+	counted  countedEvents
+	outcomes outcomes
+	// suspicions belongs to Run.
+	suspicions map[judged]fsm.Suspicions
 
 	mu      sync.Mutex               // guards pending and selves
 	pending map[string]fsm.ErrorList // by bot
@@ -47,6 +50,7 @@ type Collector struct {
 // Record implements story.Recorder.
 func (c *Collector) Record(r *story.Record) {
 	for i := range r.Runs {
+		c.noteOutcome(&r.Event, &r.Runs[i])
 		for _, f := range failuresOf(&r.Runs[i]) {
 			g := c.groupOf(f, r, &r.Runs[i])
 			if c.counted.hasCounted(g.ID, &r.Event, &r.Runs[i]) {
@@ -65,9 +69,9 @@ func (c *Collector) groupOf(f failure, r *story.Record, run *story.Run) fsm.Erro
 	g.Nodes = []string{c.Node}
 	if !ofWorker(run) {
 		g.Version = c.Version
-		for i := range g.ByRelease {
-			g.ByRelease[i].Release = fsm.BuildNumber(c.Version)
-		}
+	}
+	for i := range g.ByRelease {
+		g.ByRelease[i].Release = c.releaseOf(run)
 	}
 	if c.KeepEvents && r.Event.Pos != 0 {
 		g.Events = []fsm.FailedEvent{c.failedEvent(r, *run)}
@@ -76,6 +80,14 @@ func (c *Collector) groupOf(f failure, r *story.Record, run *story.Run) fsm.Erro
 		c.addInterrupted(&g, run.Interrupted)
 	}
 	return g
+}
+
+// releaseOf returns the number under which a run's code is judged.
+func (c *Collector) releaseOf(run *story.Run) uint64 {
+	if ofWorker(run) {
+		return run.Release
+	}
+	return fsm.BuildNumber(c.Version)
 }
 
 // affectedUser returns the user of an event, or 0 if the bot has caused the event itself.
@@ -135,9 +147,12 @@ func (c *Collector) add(bot string, g fsm.ErrorGroup) {
 	c.pending[bot] = c.pending[bot].With(g)
 }
 
-// Run reports until ctx ends.
+// Run reports, and judges new code, until ctx ends.
 func (c *Collector) Run(ctx context.Context) {
-	pause.Every(ctx, reportEvery, func(time.Time) { c.Report(ctx) })
+	pause.Every(ctx, reportEvery, func(time.Time) {
+		c.Report(ctx)
+		c.judge(ctx)
+	})
 }
 
 // Report proposes the pending errors to the cluster. A report that may have been lost is repeated unchanged, so that
@@ -148,6 +163,7 @@ func (c *Collector) Report(ctx context.Context) {
 	defer c.reporting.Unlock()
 	c.flush(ctx)
 	if len(c.unsent) == 0 && c.State.CaughtUp() {
+		c.reportOutcomes(ctx)
 		c.take()
 		c.flush(ctx)
 		c.reportLosses(ctx)
@@ -163,11 +179,8 @@ func (c *Collector) flush(ctx context.Context) {
 	}
 }
 
-// propose commits one report. It waits only briefly, since a node that stops waits for it. A refusal counts as done: a
-// report for a removed bot would be refused for good.
+// propose commits one report.
 func (c *Collector) propose(ctx context.Context, report *fsm.ReportErrors) (fsm.Result, error) {
-	ctx, cancel := context.WithTimeout(ctx, reportEvery)
-	defer cancel()
 	c.State.View(func(s *fsm.State) {
 		// Users' data has been erased since the report was made. The state would drop that data from the report, but
 		// the log would keep it, and may have been purged already.
@@ -175,7 +188,15 @@ func (c *Collector) propose(ctx context.Context, report *fsm.ReportErrors) (fsm.
 			report.Groups = report.Groups.Anonymous()
 		}
 	})
-	result, err := c.State.Command(ctx, report)
+	return c.command(ctx, report)
+}
+
+// command commits a command. It waits only briefly, since a node that stops waits for it. A refusal counts as done: a
+// command for a removed bot would be refused for good.
+func (c *Collector) command(ctx context.Context, cmd fsm.Command) (fsm.Result, error) {
+	ctx, cancel := context.WithTimeout(ctx, reportEvery)
+	defer cancel()
+	result, err := c.State.Command(ctx, cmd)
 	if errors.Is(err, replica.ErrRefused) {
 		return result, nil
 	}
@@ -201,6 +222,7 @@ func (c *Collector) take() {
 
 // Forget removes what concerns users and guilds from the errors that aren't reported yet.
 func (c *Collector) Forget() {
+	c.outcomes.forget()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for bot, list := range c.pending {

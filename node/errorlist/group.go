@@ -170,7 +170,7 @@ var class = regexp.MustCompile(`^(?:\w+\.)*([A-Z]\w*)(?: ?\[\w+\])?(?::|$)`)
 // thrown describes a run's own error: what a Go handler has returned or panicked with, or a worker's listener has
 // thrown.
 func thrown(r *story.Run) failure {
-	f := failure{kind: api.ErrorFailed, title: "Error", text: r.Err, cause: causeOf(r.Err), stack: r.Stack}
+	f := failure{kind: api.ErrorFailed, title: "Error", text: r.Err, cause: causeAt(r.Stack, r.Err), stack: r.Stack}
 	f.isOfListener = true
 	if !ofWorker(r) {
 		// A last attempt ends as DeadLetter whatever its cause, so only the text tells of a panic.
@@ -197,7 +197,7 @@ func classOf(text string) string {
 
 // caught describes an error that a listener has printed or logged in a run.
 func caught(c story.CaughtError, r *story.Run) failure {
-	f := failure{kind: api.ErrorCaught, title: classOf(c.Text), cause: causeOf(c.Text), isOfListener: true}
+	f := failure{kind: api.ErrorCaught, title: classOf(c.Text), cause: causeAt(c.Stack, c.Text), isOfListener: true}
 	if q := quotedRefusal(c.Text, r); q != nil {
 		f = refusal(q, r)
 		f.isOfListener = mayBeFaultOfCode(q)
@@ -213,7 +213,8 @@ func caught(c story.CaughtError, r *story.Run) failure {
 // died describes the error that has ended a loop, a task or a thread of a worker.
 func died(r *story.Run) failure {
 	title := r.Died + " has died"
-	return failure{kind: api.ErrorDied, title: title, text: r.Err, cause: title + causeOf(r.Err), stack: r.Stack}
+	cause := title + causeAt(r.Stack, r.Err)
+	return failure{kind: api.ErrorDied, title: title, text: r.Err, cause: cause, stack: r.Stack}
 }
 
 // exit matches how a process has ended, before what it has printed.
@@ -232,13 +233,22 @@ func crash(r *story.Run) failure {
 	f.cause = m[1]
 	// Any other text is only whatever the process printed last.
 	if r.Stack != nil || m[1] == errpattern.OutOfMemory {
-		f.cause += causeOf(f.text)
+		f.cause += causeAt(r.Stack, f.text)
 	}
 	return f
 }
 
 // quoted matches a value in single quotes, with the word before it if that makes it a name in the code.
 var quoted = regexp.MustCompile(`(reading|setting|property|attribute|name|named|module)? '[^']*'`)
+
+// causeAt returns the cause of an error with a stack. One `throw` of the bot's own code is one cause, whatever its text
+// has in it. A library's `throw` isn't: a database's client has one for all that the server refuses.
+func causeAt(calls stack.Stack, text string) string {
+	if len(calls) > 0 && calls[0].Throw != "" && !calls[0].Library {
+		return classOf(text) + calls[0].Throw
+	}
+	return causeOf(text)
+}
 
 // causeOf returns what the repeats of an error have in common.
 func causeOf(text string) string {
@@ -250,22 +260,22 @@ func causeOf(text string) string {
 	})
 }
 
-// handlerOf names the command or the handler in whose run the failure has occurred.
-func (f *failure) handlerOf(e *story.Event, r *story.Run) string {
-	switch {
-	case f.kind == api.ErrorCrashed, f.kind == api.ErrorInterrupted:
-		return ""
-	case !ofWorker(r):
-		return cmp.Or(r.Command, r.Handler)
+// handlerOf names the command or the handler of a run.
+func handlerOf(e *story.Event, r *story.Run) string {
+	if ofWorker(r) {
+		return e.CommandOrType()
 	}
-	return e.CommandOrType()
+	return cmp.Or(r.Command, r.Handler)
 }
 
 // group returns a group with only this error. The group's site says where in the code the error has occurred. The site
 // leaves out the line and the number of a closure. Otherwise each release would make all errors look new.
 func (f *failure) group(e *story.Event, r *story.Run) fsm.ErrorGroup {
 	own := f.stack.Own()
-	handler := f.handlerOf(e, r)
+	handler := handlerOf(e, r)
+	if f.kind == api.ErrorCrashed || f.kind == api.ErrorInterrupted {
+		handler = ""
+	}
 	site := hash(e.Bot, f.kind, handler, own.Base(), strings.TrimRight(own.Function, ".0123456789"))
 	id := hash(site, f.cause)
 	if f.kind == api.ErrorRefused {

@@ -30,6 +30,16 @@ func collect(runs ...story.Run) fsm.ErrorList {
 
 func TestGrouping(t *testing.T) {
 	here := func(text string) story.Run { return threw(text, "bot.js", 1) }
+	throws := func(statement, text string, line int) story.Run {
+		run := threw(text, "bot.js", line)
+		run.Stack[0].Throw = statement
+		return run
+	}
+	inLibrary := func(text string) story.Run {
+		run := throws("a", text, 1)
+		run.Stack[0].Library = true
+		return run
+	}
 	asked := func(end story.End, err, method string, status int, field string) story.Run {
 		q := story.Request{Method: method, Route: "/users", Status: status, Code: 50035, Field: field}
 		return story.Run{End: end, Err: err, Requests: []story.Request{q}}
@@ -40,6 +50,9 @@ func TestGrouping(t *testing.T) {
 		runs []story.Run
 	}{
 		{"KeyError", []story.Run{threw("KeyError: 'a'", "/1/bot.py", 1), threw("KeyError: 'b'", "/2/bot.py", 9)}},
+		{"Error", []story.Run{throws("a", "Error: no item sword", 1), throws("a", "Error: no item big axe", 9)}},
+		{"Error; Error", []story.Run{throws("a", "Error: no item sword", 1), throws("b", "Error: no item sword", 2)}},
+		{"Error; Error", []story.Run{inLibrary("Error: no such table"), inLibrary("Error: the server is down")}},
 		{"Error; Error", []story.Run{here("Error: x"), threw("Error: x", "other.js", 1)}},
 		{"TypeError; TypeError", []story.Run{here("TypeError: (reading 'a')"), here("TypeError: (reading 'b')")}},
 		{"Error; Error", []story.Run{here("'Private: text'"), {End: story.Failed, Err: "Private: text"}}},

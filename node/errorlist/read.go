@@ -43,19 +43,14 @@ func (c *Collector) Recent(since time.Time) map[string]int {
 // NewErrors returns the groups that speak against this node's version of a Go program, whose trial began at a time.
 // served names the versions to compare it with.
 func (c *Collector) NewErrors(bot string, began time.Time, served []string) []api.NewError {
-	hasServedBefore := func(number uint64) bool {
-		return slices.ContainsFunc(served, func(version string) bool {
-			return version != c.Version && fsm.BuildNumber(version) == number
-		})
-	}
-	trial := fsm.ErrorTrial{
-		Release: fsm.BuildNumber(c.Version), Began: began.UnixMilli(), HasServedBefore: hasServedBefore,
-	}
-	lists, _ := c.lists()
 	found := []api.NewError{}
-	for _, e := range lists[bot].NewErrors(trial) {
-		found = append(found, api.NewError(e))
-	}
+	c.State.View(func(s *fsm.State) {
+		if b := s.Bot(bot); b != nil {
+			for _, e := range s.NewErrors(b, fsm.TrialOfBuild(c.Version, began.UnixMilli(), served)) {
+				found = append(found, api.NewError(e))
+			}
+		}
+	})
 	return found
 }
 

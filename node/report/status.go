@@ -155,6 +155,7 @@ func (c *Cluster) facts(st *api.Status, reports map[string]status.Report) status
 		Configs:        make(map[string]fsm.Config),
 		SessionIntents: make(map[string]discord.Intents),
 		Gaps:           make(map[string][]fsm.GapRecord),
+		FailedTrials:   make(map[string]fsm.Trial),
 		Requirements:   c.Requirements,
 	}
 	f.Holds = c.Member.Leader().Holds()
@@ -174,6 +175,9 @@ func (c *Cluster) facts(st *api.Status, reports map[string]status.Report) status
 			f.Configs[name] = s.Bot(name).Config
 			f.SessionIntents[name] = sessionIntents(s.Bot(name))
 			f.Gaps[name] = status.RecentGaps(s.Bot(name), f.Now)
+			if b := s.Bot(name); b.IsFailing(f.Now.UnixMilli()) {
+				f.FailedTrials[name] = b.Trial
+			}
 		}
 	})
 	return f

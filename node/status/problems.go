@@ -52,6 +52,8 @@ type Facts struct {
 	SessionIntents map[string]discord.Intents
 	// Gaps holds the result of RecentGaps, by bot.
 	Gaps map[string][]fsm.GapRecord
+	// FailedTrials holds the trial of each bot of which fsm.Bot.IsFailing is true.
+	FailedTrials map[string]fsm.Trial
 	// Discord is what Discord refuses to single nodes.
 	Discord DiscordFacts
 	// SlowDisks names the nodes of which fsm.State.HasSlowDisk is true.
@@ -196,6 +198,7 @@ func (f *finder) bot(b *api.Bot) {
 	f.contested(b)
 	f.shards(b)
 	f.worker(b)
+	f.failingRelease(b)
 	f.unreadyNodes(b)
 	f.refusedByDiscord(b)
 	f.differingFlags(b)

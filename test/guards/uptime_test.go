@@ -76,17 +76,18 @@ func uptimeGuards() []guard {
 		{
 			name: "uptime/old-error", protects: "An error that the old release has had rolls no canary back.",
 			file: "fsm/errorlist_trial.go",
-			cut:  " || t.oldReleaseHasHad(l, g)",
+			cut:  " && !t.oldReleaseHasHad(b.Errors(), g)",
 			pkg:  "worker/protocol",
 			with: "",
 			test: "TestVerdictOfACanary",
 		},
 		{
 			name: "uptime/old-silence", protects: "A command that the old release doesn't answer rolls no canary back.",
-			file: "worker/protocol/canary_answers.go",
-			cut:  " || list.lateCommands[cmd.hash]",
+			file: "fsm/errorlist_trial.go",
+			cut:  " && !old.IsLate",
+			pkg:  "node/errorlist",
 			with: "",
-			test: "TestVerdictOfACanary",
+			test: "TestVerdictOnNewCode",
 		},
 		{
 			name: "uptime/lasting-canary", protects: "A stop doesn't give an untried release to all parts.",

@@ -5,6 +5,7 @@ package setup
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/botnode/botnode/discord/sim"
 	"github.com/botnode/botnode/internal/testkit/wait"
@@ -35,11 +36,26 @@ func TestGoBuildThatFailsForItsUsersIsRolledBack(t *testing.T) {
 	s := newGoSite(t, 3)
 	s.run(0, s.firstSetup("root@a root@b root@c"))
 	s.usedBy(1, "flaky")
+	s.usedBy(1, "about")
 
 	// The second build has the error of the first, which has never served, and so excuses nothing.
 	for _, version := range []string{"panicking", "panicking again"} {
 		s.watchedDeploy(version, func() { s.usedBy(3, "about") }, 6, "3 users have met error", "Panic in", "putting build")
 		s.runs("first", greeting)
+	}
+
+	// Without --watch the build stays, and the status tells of it.
+	s.writeVersion("panicking unwatched")
+	s.run(0, "botnode deploy")
+	s.usedBy(3, "about")
+	const status = "botnode status || true"
+	wait.Within(t, "the problem", time.Minute, func() error {
+		out := s.run(0, status)
+		return wait.That(strings.Contains(out, "fails for its users") && strings.Contains(out, "rollback"), "%s", out)
+	})
+	s.run(0, "botnode rollback")
+	if out := s.run(0, status); strings.Contains(out, "fails for its users") {
+		t.Errorf("the problem outlasts the rollback:\n%s", out)
 	}
 
 	// Neither an error that the old build has had counts, nor one user who keeps trying.

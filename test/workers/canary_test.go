@@ -50,8 +50,8 @@ type canaryCase struct {
 var canaryCases = []canaryCase{
 	{"throws", true, func(b *spreadBot, version string) { b.failsInCanary(version, "TypeError") }},
 	{"catches", false, func(b *spreadBot, version string) { b.failsInCanary(version, "caught: TypeError") }},
-	{"silent", false, func(b *spreadBot, version string) { b.failsInCanary(version, "Unanswered") }},
-	{"ignores", false, func(b *spreadBot, version string) { b.failsInCanary(version, "Unanswered") }},
+	{"silent", false, func(b *spreadBot, version string) { b.failsInCanary(version, "answers nobody") }},
+	{"ignores", false, func(b *spreadBot, version string) { b.failsInCanary(version, "answers nobody") }},
 	{"service-refuses", true, func(b *spreadBot, version string) {
 		// Each deploy has a command of its own, since the old release would excuse an error that it has had before.
 		defer b.commands(10, version).stop()

@@ -9,7 +9,7 @@ import (
 )
 
 // A caught error is one that a listener has printed or logged. It is only recorded, and decides nothing about reruns or
-// dead letters. It can make only a canary fail.
+// dead letters. It counts against a release on trial.
 //
 // A listener may print an error and throw it on, and a library prints what a listener has thrown. The add-on reports
 // both, with the same text. So an event's errors with the same text count once.

@@ -4,13 +4,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/diagnostics/bundle"
 	"github.com/botnode/botnode/internal/diagnostics/errpattern"
 	"github.com/botnode/botnode/internal/diagnostics/stack"
 	"github.com/botnode/botnode/internal/diagnostics/story"
-	"github.com/botnode/botnode/internal/events/origin"
-	"github.com/botnode/botnode/shard"
 	"github.com/botnode/botnode/worker/link"
 	"github.com/botnode/botnode/worker/protocol"
 )
@@ -46,16 +43,6 @@ func (r *runs) addToErrorList(e story.Event, run story.Run) {
 	run.Began = time.Now()
 	run.Took = 0
 	r.errors.Record(&story.Record{Event: e, Runs: []story.Run{run}})
-}
-
-// listUnanswered adds a command that has made a canary fail to the list of errors.
-func (r *runs) listUnanswered(e *fsm.Entry) {
-	if r == nil {
-		return
-	}
-	event := shard.StoryEvent(e, r.generation)
-	text := "Unanswered: " + origin.TypedCommand(event.Name) + " got no answer from the canary"
-	r.addToErrorList(event, story.Run{End: story.Failed, Err: text})
 }
 
 // noteMessage takes any message of the copy's add-on or supervisor, and notes what it says about errors and exits.

@@ -171,7 +171,7 @@ func (c *Copy) serveAddon(p *peer, begun *link.BegunFile) {
 			m.Why = errpattern.NameLackOfMemory(m.Why)
 		}
 		c.runs.noteMessage(&m)
-		if m.Op == link.OpBackground { // the protocol has no use for it
+		if m.Op == link.OpBackground || m.Op == link.OpCaught { // the protocol has no use for them
 			return
 		}
 		h.input(func() {

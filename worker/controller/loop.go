@@ -130,8 +130,6 @@ func (h *Host) carryOut(action protocol.Action) {
 		h.copies[a.Copy].noteTooOld(a)
 	case protocol.Missed:
 		h.copies[a.Copy].noteMissed(a)
-	case protocol.Unanswered:
-		h.copies[a.Copy].runs.listUnanswered(a.Entry)
 	case protocol.NeverAnswered:
 		h.listNeverAnswered(a)
 	case protocol.Began:

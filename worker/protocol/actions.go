@@ -145,11 +145,6 @@ type (
 		// IsCounted is false for the bot's own messages.
 		IsCounted bool
 	}
-	// Unanswered says that a canary fails because it hasn't answered a command. That belongs in the list of errors.
-	Unanswered struct {
-		Copy  uint64
-		Entry *fsm.Entry
-	}
 	// Began says that the copy has begun an event. Deaths is the number of crashes in which that event was running.
 	Began struct {
 		Copy   uint64

@@ -33,7 +33,6 @@ func (r *interactionRuns) begin(v *view, e *Event) {
 	if in.Kind != origin.Autocomplete {
 		r.awaited.add(in)
 		r.watchForDeadMenu(v, in)
-		r.copy.canary.noteInteraction(e)
 	}
 	if isClickOrForm := in.Source != 0 || in.Kind == origin.Modal; isClickOrForm {
 		r.copy.NoteMenuUse()

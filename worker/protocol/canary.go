@@ -1,40 +1,17 @@
 package protocol
 
-import (
-	"slices"
-	"time"
+import "github.com/botnode/botnode/fsm"
 
-	"github.com/botnode/botnode/fsm"
-)
-
-// The first part that runs a new release is the canary. Its release fails if several users meet an error
-// (fsm.ErrorList.NewErrors), or get no answer to a command (canary_answers.go), and the users of the old release don't.
-
-// suspicionTime is how long the other parts get to show the same trouble, and a command gets to be answered.
-const suspicionTime = fsm.SuspicionMS * time.Millisecond
+// The first part that runs a new release is the canary. The other parts wait for its verdict, which goes by the same
+// rule as that on any new code: fsm.State.NewErrors.
 
 // canary is what a copy needs to judge its release.
 type canary struct {
 	// beganAt is when the copy became the canary, and beganAtWall the same in Unix milliseconds; 0 while it is none.
 	beganAt     Time
 	beganAtWall int64
-	// erasure is the number of the last erasure before that.
-	erasure uint64
-	// isWatching is true until the canary's time is up. After that, only its suspicions keep the verdict waiting.
-	isWatching bool
-	// suspectedAt says since when each group of errors has been a suspicion.
-	suspectedAt map[string]Time
-	// commands are the slash commands that have been used, in the order of their first uses.
-	commands []*watchedCommand
-	call     *Call
-}
-
-// suspicion is something that speaks against a release. The release fails at failsAt, if the suspicion still holds.
-type suspicion struct {
-	evidence string
-	failsAt  Time
-	// unanswered are the uses of a command that the suspicion is about, if any.
-	unanswered []*Event
+	suspicions  fsm.Suspicions
+	call        *Call
 }
 
 // checkCanary proposes the verdict on the copy's release, if the copy is the canary and the verdict is due.
@@ -49,39 +26,21 @@ func (c *WorkerCopy) checkCanary(v *view) {
 		return
 	}
 	if j.beganAtWall == 0 {
-		*j = canary{
-			beganAt: c.now(), beganAtWall: c.host.at.Wall, erasure: v.state.LastErasure(),
-			suspectedAt: map[string]Time{},
-		}
+		*j = canary{beganAt: c.now(), beganAtWall: c.host.at.Wall}
 	}
-	j.isWatching = !c.host.due(j.beganAt+millis(c.settings.CanaryMS)) || c.IsBlocked()
+	// Once the canary's time is up, only its suspicions keep the verdict waiting.
+	isWatching := !c.host.due(j.beganAt+millis(c.settings.CanaryMS)) || c.IsBlocked()
 	if !c.supervisor.isFresh(c.host.at) { // the node may not know what the other parts have reported
 		return
 	}
-	suspicions := append(j.suspectErrors(v.bot, c.now()), j.suspectCommands(c.host.interactionsOf(c.Ref.Bot))...)
-	verdict := &fsm.JudgeCanary{ConsumerRef: c.Ref, ID: c.ID}
-	if i := slices.IndexFunc(suspicions, func(s suspicion) bool { return c.host.due(s.failsAt) }); i >= 0 {
-		verdict.Failure = suspicions[i].evidence
-		c.listUnanswered(v, suspicions[i].unanswered)
-	} else if j.isWatching || len(suspicions) > 0 {
-		return
+	trial, _ := v.bot.NewestCode(c.host.at.Wall)
+	trial.Began = j.beganAtWall
+	failure := j.suspicions.Judge(v.state.NewErrors(v.bot, trial), c.now().Milliseconds(), isWatching)
+	for _, since := range j.suspicions {
+		c.host.due(millis(since + fsm.SuspicionMS)) // asks for a step at that time
 	}
-	j.call = c.host.propose(verdict)
-}
-
-// suspectErrors returns a suspicion for each group of errors that several users have met in the new release, and that
-// hasn't occurred in the old one.
-func (j *canary) suspectErrors(b *fsm.Bot, now Time) (suspicions []suspicion) {
-	trial := fsm.ErrorTrial{
-		Release: b.Releases.Current, Began: j.beganAtWall, HasServedBefore: b.Releases.HasServedBefore,
+	hasPassed := !isWatching && len(j.suspicions) == 0
+	if failure.ID != "" || hasPassed {
+		j.call = c.host.propose(&fsm.JudgeCanary{ConsumerRef: c.Ref, ID: c.ID, Failure: failure.Evidence})
 	}
-	for _, e := range b.Errors().NewErrors(trial) {
-		if _, isSuspected := j.suspectedAt[e.ID]; !isSuspected && j.isWatching {
-			j.suspectedAt[e.ID] = now
-		}
-		if since, isSuspected := j.suspectedAt[e.ID]; isSuspected {
-			suspicions = append(suspicions, suspicion{evidence: e.Evidence, failsAt: since + suspicionTime})
-		}
-	}
-	return suspicions
 }

@@ -1,14 +1,12 @@
 package protocol
 
 import (
-	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
-	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -24,6 +22,7 @@ func newCanaryRig() *canaryRig {
 	r.deploy(1)
 	c.replaceProcess()
 	c.pass(time.Minute + time.Second)
+	c.apply(&fsm.NoteOutcomes{Bot: "default", Outcomes: []fsm.Outcome{{Handler: "work", Release: 1, HasWorked: true}}})
 	return c
 }
 
@@ -36,24 +35,6 @@ func (c *canaryRig) replaceProcess() {
 	c.run(time.Second)
 	c.program = c.login(link.Message{}, time.Hour)
 	c.tick = 50 * time.Millisecond
-}
-
-// use has a user use a slash command. Unless answer is 0, the program gives a first answer of that type.
-func (c *canaryRig) use(name string, user, answer int) *Interaction {
-	fields := fmt.Sprintf(`"type":2,"token":"t%d","user":{"id":"%d"},"data":{"name":%q},`, c.seq, user, name)
-	c.commitWith(discord.EventInteractionCreate, c.now, fields)
-	c.pass(c.tick)
-	in := c.interactions[0].all[len(c.interactions[0].all)-1]
-	if answer != 0 {
-		c.m.View(func(_ uint64, s *fsm.State) { c.EndAnswer(in, c.BeginAnswer(s, in, answer), true) })
-	}
-	return in
-}
-
-func (c *canaryRig) useAs(name string, answer int, users ...int) {
-	for _, user := range users {
-		c.use(name, user, answer)
-	}
 }
 
 // fail reports that users have met an error in a release. place is the command and the file.
@@ -83,20 +64,11 @@ func (c *canaryRig) awaitVerdict() (failure string) {
 
 func TestVerdictOfACanary(t *testing.T) {
 	type step = func(*canaryRig)
-	const noAnswer, reply = 0, deferral.Message
 	threeFail := func(c *canaryRig) { c.fail(2, "work/a.js", "broken", 1, 2, 3) }
-	threeWait := func(c *canaryRig) { c.useAs("work", noAnswer, 1, 2, 3) }
 	after := func(d time.Duration, do step) step {
 		return func(c *canaryRig) {
 			c.pass(d)
 			do(c)
-		}
-	}
-	oldUse := func(answer int) step {
-		return func(c *canaryRig) {
-			in := c.use("work", 9, answer)
-			c.copy.Handle(nil, link.Message{Op: link.OpDone, Events: []uint64{in.Pos}})
-			c.pass(10 * time.Second)
 		}
 	}
 	for name, tc := range map[string]struct {
@@ -143,48 +115,8 @@ func TestVerdictOfACanary(t *testing.T) {
 			before: []step{func(c *canaryRig) { c.fail(1, "daily/a.js", "broken", 9) }}, during: []step{threeFail},
 			evidence: "3 users", seconds: 10,
 		},
-		"Discord refuses the answers": {
-			during: []step{threeWait, func(c *canaryRig) {
-				in := c.interactions[0].all[0]
-				c.m.View(func(_ uint64, s *fsm.State) { c.EndAnswer(in, c.BeginAnswer(s, in, reply), false) })
-			}},
-			seconds: 60,
-		},
-		"a logged error is no silence": {
-			during: []step{threeWait, func(c *canaryRig) {
-				c.copy.Handle(nil, link.Message{Op: link.OpCaught, Event: c.interactions[0].all[0].Pos})
-			}},
-			seconds: 60,
-		},
-		"three users get no answer": {
-			during: []step{threeWait}, evidence: "3 users have waited over 10s for an answer to /work", seconds: 10,
-		},
-		"another command works": {
-			during:   []step{func(c *canaryRig) { c.use("ping", 9, reply) }, threeWait},
-			evidence: "/work", seconds: 10,
-		},
-		"one user gets no answer six times": {
-			during: []step{func(c *canaryRig) { c.useAs("work", noAnswer, 1, 1, 1, 1, 1, 1) }}, seconds: 60,
-		},
-		"a fourth user gets one": {
-			during: []step{threeWait, after(9*time.Second, func(c *canaryRig) { c.use("work", 4, reply) })}, seconds: 60,
-		},
-		"the old release gave none either": {before: []step{oldUse(noAnswer)}, during: []step{threeWait}, seconds: 60},
-		"it has answered since": {
-			before: []step{oldUse(noAnswer), oldUse(reply)}, during: []step{threeWait}, evidence: "/work", seconds: 10,
-		},
-		"a deferral and nothing more": {
-			during:   []step{after(30*time.Second, func(c *canaryRig) { c.useAs("work", deferral.Deferred, 1, 2, 3) })},
-			evidence: "over 1m0s", seconds: 90,
-		},
-		"a slow command": {
-			during: []step{func(c *canaryRig) {
-				in := c.use("work", 9, deferral.Deferred)
-				c.useAs("work", deferral.Deferred, 1, 2, 3)
-				c.pass(50 * time.Second)
-				in.NoteWebhookWrite()
-			}},
-			seconds: 60,
+		"the command has never worked": {
+			during: []step{func(c *canaryRig) { c.fail(2, "new/a.js", "broken", 1, 2, 3) }}, seconds: 60,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -76,12 +76,6 @@ type botInteractions struct {
 	// awaitingContact are those that are watched again when the node is in contact with its cluster.
 	awaitingContact []*Interaction
 
-	// lateCommands has the slash commands whose last use in a worker with parts was answered late or never.
-	// A canary's uses don't count, and no command is taken out while it runs. checkedForLateness is the last position
-	// that has been looked at.
-	lateCommands       map[uint64]bool
-	checkedForLateness uint64
-
 	// defersForClients means that one of the bot's client keys has fsm.RightDefer.
 	defersForClients bool
 	// distance is how far this node is from Discord. It isn't asked for again before measureAt.
@@ -102,16 +96,12 @@ func (h *Host) readInteractions(state *fsm.State) {
 		}
 		list := h.interactionsOf(name)
 		if list == nil || list.generation != state.Generation {
-			list = &botInteractions{
-				bot: name, generation: state.Generation,
-				byToken: map[string]*Interaction{}, lateCommands: map[uint64]bool{},
-			}
+			list = &botInteractions{bot: name, generation: state.Generation, byToken: map[string]*Interaction{}}
 		}
 		list.defersForClients = defersForClients
 		oldestValid := h.at.Wall - fsm.InteractionLife
 		list.addNew(b, oldestValid)
 		list.dropOld(oldestValid)
-		list.noteLateCommands(b, h.at.Wall)
 		followed = append(followed, list)
 	}
 	h.interactions = followed

@@ -61,17 +61,12 @@ func (c *WorkerCopy) Handle(conn Conn, m link.Message) {
 		c.handleReady(c.addons.link(conn), m)
 	case link.OpDone:
 		c.handleDone(m)
-	case link.OpBegan, link.OpFinal:
+	case link.OpBegan, link.OpFinal, link.OpError:
 		c.delivery.handleRunReport(m)
 	case link.OpNoting:
 		c.addons.link(conn).notesBegins = true
 	case link.OpKeyed:
 		c.addons.programUsesKeys = true
-	case link.OpError:
-		c.delivery.handleRunReport(m)
-		c.canary.noteError(m.Event)
-	case link.OpCaught:
-		c.canary.noteError(m.Event)
 	case link.OpEnded:
 		c.family.lastWords = exitOf(&m)
 	case link.OpQuit:

@@ -1,7 +1,6 @@
 package stack
 
 import (
-	"path"
 	"regexp"
 	"strconv"
 	"strings"
@@ -50,7 +49,7 @@ func ParseGoCrash(output string) (c GoCrash, found bool) {
 			continue
 		}
 		line, _ := strconv.Atoi(m[4]) // it has only digits
-		c.Stack = append(c.Stack, Frame{path.Base(function), m[3], line, inGoLibrary(function, m[3])})
+		c.Stack = append(c.Stack, goFrame(function, m[3], line))
 	}
 	return c, true
 }

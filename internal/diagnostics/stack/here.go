@@ -18,7 +18,7 @@ func Here() (s Stack) {
 	for more := true; more; {
 		var f runtime.Frame
 		f, more = frames.Next()
-		s = append(s, Frame{path.Base(f.Function), f.File, f.Line, inGoLibrary(f.Function, f.File)})
+		s = append(s, goFrame(f.Function, f.File, f.Line))
 		if f.Function == "runtime.gopanic" {
 			s = s[:0]
 		}
@@ -44,6 +44,10 @@ var mainModule = sync.OnceValue(func() string {
 	}
 	return ""
 })
+
+func goFrame(function, file string, line int) Frame {
+	return Frame{Function: path.Base(function), File: file, Line: line, Library: inGoLibrary(function, file)}
+}
 
 func inGoLibrary(function, file string) bool {
 	in := func(prefix string) bool {

@@ -17,6 +17,8 @@ var (
 	nodeSource  = regexp.MustCompile(`^((?:file://)?/.+):(\d+)$`)
 	nodeError   = regexp.MustCompile(`^\w*(Error|Exception)\b`)
 	pythonFrame = regexp.MustCompile(`^  File "(.+)", line (\d+)(?:, in (.+))?$`)
+	// throwMark is the line with which an add-on ends a stack to give its Frame.Throw.
+	throwMark = regexp.MustCompile(`^throw [0-9a-f]{64}$`)
 	// libraryFile matches the beginning of a file that isn't the program's. A folder there is left out.
 	libraryFile = regexp.MustCompile(
 		`^(node:|<)|^.*[/\\](?:node_modules|(?:site|dist)-packages|lib(?:64)?/python[\d.]+|` +
@@ -48,6 +50,8 @@ func (p *parser) read(line string) {
 		p.readNode(line)
 	case strings.HasPrefix(line, " "):
 		p.readPython(line)
+	case len(p.stack) > 0 && throwMark.MatchString(line):
+		p.stack[0].Throw = strings.TrimPrefix(line, "throw ")
 	case p.inPython:
 		p.message = line
 		p.inPython = false
@@ -114,5 +118,8 @@ func (p *parser) readPython(line string) {
 
 func frame(function, file, line string) Frame {
 	n, _ := strconv.Atoi(line) // it has only digits
-	return Frame{function, libraryFile.ReplaceAllString(file, "$1"), n, libraryFile.MatchString(file)}
+	return Frame{
+		Function: function, File: libraryFile.ReplaceAllString(file, "$1"), Line: n,
+		Library: libraryFile.MatchString(file),
+	}
 }

@@ -15,6 +15,9 @@ type Frame struct {
 	Line           int
 	// Library says that the code isn't the program's own.
 	Library bool
+	// Throw is set in the innermost call if a `throw` or a `raise` there has begun the error. It is a hash of that
+	// statement, and so the same in each release that has the statement.
+	Throw string
 }
 
 // Base returns the name of the file, which unlike its path is the same in each release and on each node.

@@ -67,6 +67,7 @@ var Kinds = map[string]Kind{
 	"not_in_cluster":          Fault,
 	"placement_unknown_node":  Advisory,
 	"recent_gap":              Note,
+	"release_failing":         Fault,
 	"removed":                 Fault,
 	"requests_failing":        Fault,
 	"requests_rate_limited":   Advisory,

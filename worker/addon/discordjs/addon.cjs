@@ -68,7 +68,7 @@ if (url && !isExec) {
   require('./statefiles.cjs').watchFiles();
   require('./databases.cjs').watchDatabases();
   if (!process.versions.bun) require('./timers.cjs').watchTimers(); // in Bun, timers are never held during a deploy
-  require('./caught.cjs').watchConsole();
+  require('./caught.cjs').watchLoggers();
   require('./printed.cjs').watchOutput();
   require('./deploy.cjs').watchDeploys();
   if (isSpreadChild) require('./spreadchild.cjs').connectToManager();

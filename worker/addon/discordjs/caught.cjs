@@ -1,15 +1,19 @@
 // Tells the botnode node of the errors that the program catches and prints. Most bots wrap each command in `try`, so
-// their errors never reach the add-on as exceptions.
+// their errors never reach the add-on as exceptions. A listener's logger may print only the stack's text.
 'use strict';
 
+const { subscribe } = require('node:diagnostics_channel');
 const { setTimeout } = require('node:timers');
 const { isProxy } = require('node:util').types;
-const { current, describeError, thrown } = require('./events.cjs');
+const { ERROR_LENGTH, current, describeError, thrown } = require('./events.cjs');
 const link = require('./link.cjs');
+const { traceIn } = require('./traces.cjs');
 const { outsideWork } = require('./work.cjs');
 
-/** The methods of console that count. console.debug doesn't, since it is for errors that the program expects. */
-const METHODS = /** @type {const} */ (['error', 'warn', 'log', 'info']);
+/** The methods of console. console.debug doesn't count, since it is for errors that the program expects. */
+const METHODS = /** @type {const} */ (['error', 'warn', 'log', 'info', 'debug']);
+/** The same level in pino. */
+const PINO_DEBUG = 20;
 /** How deep the arguments are searched. It is as deep as console prints by default. */
 const DEPTH = 2;
 /** How many items of an array or object are searched. */
@@ -24,6 +28,10 @@ const seen = new WeakSet();
 /** @type {WeakSet<object>} the events that have got an error after they were finished */
 const hadLateError = new WeakSet();
 let waiting = 0;
+/** A method of console is writing to a stream. Its arguments are searched, and so its text isn't. */
+let isInConsole = false;
+/** The line that pino has made last. It has been searched, and may reach a stream next. */
+let lineOfPino = '';
 
 /**
  * Returns the items of an array or a plain object. Other objects have none: an error in a field of a client or a
@@ -41,16 +49,17 @@ function itemsOf(value) {
 }
 
 /**
- * Returns the errors among some values and their items.
+ * Returns the errors and the strings among some values and their items.
  * @param {unknown[]} values
  * @param {number} depth
- * @returns {Error[]}
+ * @returns {(Error | string)[]}
  */
-function errorsIn(values, depth) {
+function leavesOf(values, depth) {
   return values.flatMap((value) => {
+    if (typeof value === 'string') return [value];
     if (typeof value !== 'object' || value === null || isProxy(value)) return [];
     if (value instanceof Error) return [value];
-    return depth > 0 ? errorsIn(itemsOf(value), depth - 1) : [];
+    return depth > 0 ? leavesOf(itemsOf(value), depth - 1) : [];
   });
 }
 
@@ -85,10 +94,27 @@ function claimPosition() {
   return event.position;
 }
 
+/**
+ * Reports the stack trace in a text, if a listener has printed one.
+ * @param {string} text
+ */
+function reportTrace(text) {
+  try {
+    const trace = current()?.position ? traceIn(text) : undefined;
+    const event = trace && claimPosition();
+    if (event) outsideWork(() => link.send({ op: 'caught', event, ...trace, why: trace.why.slice(0, ERROR_LENGTH) }));
+  } catch {
+    // The text only looks like JSON, or like a URL. The program's call must not fail for that.
+  }
+}
+
 /** @param {unknown[]} printed the arguments of a method of console */
 function reportErrors(printed) {
   try {
-    for (const error of new Set(errorsIn(printed, DEPTH))) {
+    const leaves = [...new Set(leavesOf(printed, DEPTH))];
+    const errors = leaves.filter((leaf) => typeof leaf !== 'string');
+    if (errors.length === 0) leaves.map(String).forEach(reportTrace);
+    for (const error of errors) {
       const event = claimPosition();
       if (event) {
         seen.add(error);
@@ -102,17 +128,44 @@ function reportErrors(printed) {
   }
 }
 
+/**
+ * Takes what the program has written to standard output or standard error.
+ * @param {string | Uint8Array} written
+ */
+function noteWritten(written) {
+  if (!isInConsole && typeof written === 'string' && written !== lineOfPino) reportTrace(written);
+}
+
 /** Hooks console before the program runs, since a program may keep a method, as in `const { log } = console`. */
 function watchConsole() {
   for (const name of METHODS) {
     console[name] = new Proxy(console[name], {
       apply(print, self, args) {
-        const result = Reflect.apply(print, self, args);
-        reportErrors(args);
-        return result;
+        const wasInConsole = isInConsole;
+        isInConsole = true;
+        try {
+          Reflect.apply(print, self, args);
+        } finally {
+          isInConsole = wasInConsole;
+        }
+        if (name !== 'debug') reportErrors(args);
       },
     });
   }
 }
 
-module.exports = { watchConsole };
+/** pino may hand its lines to another thread, or write them to a file descriptor. But it publishes each one. */
+function watchPino() {
+  subscribe('tracing:pino_asJson:end', (/** @type {any} */ call) => {
+    if (typeof call.result !== 'string') return;
+    lineOfPino = call.result;
+    if (call.arguments?.[2] > PINO_DEBUG) reportTrace(lineOfPino);
+  });
+}
+
+function watchLoggers() {
+  watchConsole();
+  watchPino();
+}
+
+module.exports = { noteWritten, watchLoggers };

@@ -11,6 +11,7 @@ const { inspect } = require('node:util');
 const { noteBegun, takeBegun } = require('./begun.cjs');
 const link = require('./link.cjs');
 const { reportOpen } = require('./open.cjs');
+const { throwOf } = require('./traces.cjs');
 const { reportUsed } = require('./used.cjs');
 const { asRequest, outsideWork } = require('./work.cjs');
 
@@ -30,7 +31,9 @@ function callsOf(error) {
   const [name] = error.stack.split(/: |\n/, 1);
   const heading = error.message ? `${name}: ${error.message}\n` : `${name}\n`;
   if (!error.stack.startsWith(heading)) return undefined;
-  return `${name}\n${error.stack.slice(heading.length)}`.slice(0, STACK_LENGTH);
+  const calls = error.stack.slice(heading.length);
+  const mark = throwOf(calls.split('\n', 1)[0]);
+  return `${name}\n${calls}`.slice(0, STACK_LENGTH - mark.length) + mark;
 }
 
 /**
@@ -300,6 +303,7 @@ function quit() {
 }
 
 // The type checker takes a class for a type only if it is exported in this form.
+exports.ERROR_LENGTH = ERROR_LENGTH;
 exports.RunningEvent = RunningEvent;
 exports.cause = cause;
 exports.count = count;

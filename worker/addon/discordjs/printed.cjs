@@ -3,6 +3,7 @@
 'use strict';
 
 const { format } = require('node:util');
+const { noteWritten } = require('./caught.cjs');
 const { current } = require('./events.cjs');
 const link = require('./link.cjs');
 const { outsideWork } = require('./work.cjs');
@@ -81,6 +82,7 @@ function hookWrite(name, stream) {
   function write(...args) {
     const result = Object.getPrototypeOf(stream).write.apply(this, args); // hooks.cjs replaces that method at times
     copy(name, args[0]);
+    noteWritten(args[0]);
     return result;
   }
   Object.defineProperty(stream, 'write', { value: write, writable: true, configurable: true });

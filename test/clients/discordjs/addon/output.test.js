@@ -6,6 +6,7 @@ import { CLIENT, FakeNode, message } from './node.js';
 async function runEvaluator(t, welcome) {
   const node = await FakeNode.run(t, { 'bot.js': `
     const { error: kept } = console;
+    function failure(text) { return new TypeError(text); }
     console.error(new Error('before any event'));
     ${CLIENT}
     client.on('messageCreate', async (m) => { await eval(m.content); });
@@ -41,6 +42,43 @@ test('an error that a listener prints is reported as caught', async (t) => {
   assert.deepEqual(node.messages.filter((m) => ['error', 'final', 'printed'].includes(m.op)), []);
   assert.equal(node.count('failed'), 0);
   await node.printed('TypeError: a');
+});
+
+test('a stack trace that a listener prints as text is reported as caught', async (t) => {
+  const { run } = await runEvaluator(t);
+  const made = 'const e = failure("a\\nb");';
+  const winston = (format, call) => `{ const w = require('winston'); const f = w.format;
+    w.createLogger({ format: ${format}, transports: [new w.transports.Console()] }).${call}; }`;
+  const pino = (options, call) => `require('pino')(${options}).${call}`;
+  const counted = [
+    'console.error(e.stack)',
+    'console.log(`[12:00:01] Error: ${e.stack}`)',
+    'console.error("Error in a command:", { message: e.message, stack: e.stack })',
+    'console.error(JSON.stringify({ level: "error", stack: e.stack }))',
+    'console.error(e, e.stack)',
+    'process.stderr.write(`\\x1b[31m${e.stack}\\x1b[0m\\n`)',
+    winston('f.combine(f.errors({ stack: true }), f.json())', 'error(e)'),
+    winston('f.simple()', 'error("the command has failed:", e)'),
+    winston('f.prettyPrint()', 'error("the command has failed:", e)'),
+    winston('f.combine(f.colorize(), f.printf((i) => `${i.level}: ${i.message}`))', 'error(e.stack)'),
+    pino('', 'error(e)'),
+    pino('require("pino").destination({ dest: 1, sync: false })', 'warn({ err: e }, "failed")'),
+    pino('{ transport: { target: "pino/file" } }', 'error(e)'),
+  ];
+  for (const code of counted) {
+    const caught = await run(`${made} ${code}`, 'caught');
+    assert.deepEqual(caught.map((m) => m.why), ['TypeError: a\nb'], code);
+    assert.match(caught[0].stack, /^(TypeError\n)? {4}at failure \(.*bot\.js:\d+:\d+\)\n[^]*\nthrow \w{64}$/, code);
+  }
+  const ignored = [
+    'console.debug(e.stack)',
+    'console.trace("here")',
+    pino('{ level: "debug" }', 'debug(e)'),
+    'console.log("a user wrote: Error: x\\n    at run (/srv/bot.js:1:1)\\n    at x (/etc/passwd:1:1)")',
+    'console.log("Error: x\\n    at run (node:fs:1:1)\\n    at run (bot.js:1:1)\\n    at file://%/a.js:1:1")',
+    'console.log(`"\\\\q\\\\n    at x"`)',
+  ];
+  for (const code of ignored) assert.deepEqual(await run(`${made} ${code}`, 'caught'), [], code);
 });
 
 test('errors outside of events are reported once, and only so many at a time', async (t) => {

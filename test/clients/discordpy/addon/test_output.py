@@ -23,6 +23,10 @@ class Output(WithNode):
             ("asyncio.to_thread(log.warning, 'x', exc_info=error)", CAUGHT),
             ("traceback.print_exc()", CAUGHT),
             ("log.error(traceback.format_exc())", CAUGHT),
+            ("print(''.join(traceback.format_tb(error.__traceback__)))", CAUGHT),
+            ("print(__import__('json').dumps(traceback.format_tb(error.__traceback__)))", CAUGHT),
+            ("print(''.join(traceback.TracebackException.from_exception(error).format()))", CAUGHT),
+            ("print('Traceback (most recent call last):\\n  File \"bot.py\", line 1, in x\\nKeyError: 1')", []),
             ("log.debug('x', exc_info=True)", []),
             ("log.error('x: %s', error)", []),
             ("log.error('x', exc_info=ValueError('never raised'))", []),
@@ -32,7 +36,8 @@ class Output(WithNode):
             self.assertEqual([m["why"] for m in self.node.caught if m["event"] == pos], want, code)
         outside = [(await soon(self.node.background.get()))["why"] for _ in range(2)]
         self.assertEqual(outside, ["OSError: at the start", *CAUGHT])
-        self.assertRegex(self.node.caught[0]["stack"], r'^  File ".*evaluator.py", line \d+, in on_message\n$')
+        stack = self.node.caught[0]["stack"]
+        self.assertRegex(stack, r'^  File ".*evaluator.py", line \d+, in on_message\nthrow \w{64}\n$')
         self.assertIn("failed in here\nTraceback (most recent call last):\n", self.stderr())
         self.assertNotIn("botnode_addon", self.stderr())
         self.assertEqual((self.node.printed, self.node.final), ([], set()))

@@ -19,6 +19,8 @@ from .patch import around
 from .program import LIBRARIES
 from .stacks import in_program
 
+# The attribute that marks an error which a hook has judged, so that printing its text doesn't count again.
+_JUDGED = "_botnode_judged"
 # How many of the library's errors may be wrapped around the program's.
 _MAX_WRAPPERS = 3
 
@@ -31,6 +33,7 @@ def watch(link: Link) -> None:
         if not record.exc_info:
             return
         with contextlib.suppress(Exception):  # the program's call must not fail for the add-on's sake
+            vars(record.exc_info[1])[_JUDGED] = True
             if record.levelno <= logging.DEBUG:  # that level is for errors that the program expects
                 return
             if record.name == "asyncio":
@@ -41,21 +44,36 @@ def watch(link: Link) -> None:
                 _report(link, record.exc_info[1])
 
     def format_error(original: Any, /, *args: Any, **kwargs: Any) -> Any:
-        result = original(*args, **kwargs)
         with contextlib.suppress(Exception):
             caller = sys._getframe(2).f_globals.get("__name__")
             if caller != "logging":  # make_record has judged its records
                 _report(link, next((arg for arg in (*args, *kwargs.values()) if isinstance(arg, Exception)), None))
-        return result
+        return original(*args, **kwargs)
 
     around(logging.LogRecord, "__init__")(make_record)
     around(traceback, "print_exception")(format_error)
     around(traceback, "format_exception")(format_error)
 
 
+def note_written(link: Link, text: str) -> None:
+    """Reports the error that a listener is handling, if a text that it has printed has a call of that error's stack.
+
+    A logger such as loguru formats tracebacks by itself. A user's imitation of one doesn't count, as no error fits it.
+    """
+    error = sys.exc_info()[1]
+    if error is None or ", line " not in text or _JUDGED in vars(error):
+        return
+    with contextlib.suppress(Exception):
+        unquoted = text.replace('\\"', '"')  # as in JSON
+        calls = traceback.walk_tb(error.__traceback__)
+        if any(f'"{frame.f_code.co_filename}", line {line},' in unquoted for frame, line in calls):
+            _report(link, error)
+
+
 def _report(link: Link, error: BaseException | None) -> None:
     if not isinstance(error, Exception):
         return
+    vars(error)[_JUDGED] = True
     error = _unwrapped(error)
     # An error without a traceback was never raised. The library logs such an error for each unknown prefix command.
     if error.__traceback__ is None:

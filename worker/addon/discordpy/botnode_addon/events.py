@@ -7,6 +7,9 @@ and was never reported as finished, counts as interrupted.
 from __future__ import annotations
 
 import asyncio
+import dis
+import hashlib
+import linecache
 import sys
 import traceback
 from collections import Counter
@@ -234,15 +237,34 @@ class Tracker:
 def describe_error(error: BaseException) -> dict[str, str]:
     """Returns the fields with which a message tells the node of an error."""
     why = "".join(traceback.format_exception_only(type(error), error)).strip()
-    return {"why": why[:ERROR_LENGTH], "stack": _calls_of(error)}
+    return {"why": why[:ERROR_LENGTH], "stack": _calls_of(error) + _raise_of(error)}
 
 
 def _calls_of(error: BaseException) -> str:
-    """Returns a traceback without its source lines, which would have to be read from disk."""
+    """Returns a traceback without its source lines."""
     raised = list(traceback.walk_tb(error.__traceback__))
     # An error that stands for os._exit was never raised, and so has no traceback. The current stack is used then.
     calls = (raised or list(traceback.walk_stack(sys._getframe()))[::-1])[-STACK_DEPTH:]
     return "".join(f'  File "{f.f_code.co_filename}", line {line}, in {f.f_code.co_name}\n' for f, line in calls)
+
+
+def _raise_of(error: BaseException) -> str:
+    """Returns a line by which the node knows one `raise`, whatever its text and its line's number are.
+
+    It returns "" if no `raise` has begun the error.
+    """
+    last = error.__traceback__
+    while last is not None and last.tb_next is not None:
+        last = last.tb_next
+    if last is None or last.tb_lasti < 0 or last.tb_lineno is None:
+        return ""
+    code = last.tb_frame.f_code
+    if code.co_code[last.tb_lasti:last.tb_lasti + 1] != bytes([dis.opmap["RAISE_VARARGS"]]):
+        return ""
+    statement = linecache.getline(code.co_filename, last.tb_lineno).strip()
+    if statement.endswith("("):
+        statement += linecache.getline(code.co_filename, last.tb_lineno + 1).strip()
+    return f"throw {hashlib.sha256(statement.encode()).hexdigest()}\n" if statement else ""
 
 
 def own_event() -> Event | None:

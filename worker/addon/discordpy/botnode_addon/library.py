@@ -139,8 +139,7 @@ def _follow_events(package: Any, link: Link, can_pause: bool) -> None:
         link.describe_client = functools.partial(_describe, client)
         link.open()
         client.http.token = link.key
-        if link.keeps_output:
-            copier.hook_streams()
+        copier.hook_streams()
         ws = await from_client(cls, client, **options)  # so far the connection has read only HELLO
         if client not in gateways:
             gateways[client] = Gateway(client, link, standby)

@@ -10,6 +10,7 @@ import sys
 import time
 from typing import Any
 
+from . import caught
 from .events import DONE, RUN, Event, current
 from .link import Link
 
@@ -52,7 +53,9 @@ class Copier:
             count = original(text)
             event = current_event()
             if event is not None and event.mode in (RUN, DONE):
-                self._copy(event, name, text)
+                caught.note_written(self._link, text)
+                if self._link.keeps_output:
+                    self._copy(event, name, text)
             return count
 
         stream.write = write
