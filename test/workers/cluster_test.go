@@ -195,6 +195,9 @@ func (c *cluster) isUnexpected(p api.Problem) bool {
 	if p.Code == "worker_port_moved" { // a bot that was given a port takes it along when its node is killed
 		return !slices.Contains(c.setup.env, "PORT=8080")
 	}
+	if p.Code == "rules_held" {
+		return !slices.Contains(c.setup.flags, "--hold-rules")
+	}
 	return p.Code != "worker_crashing"
 }
 

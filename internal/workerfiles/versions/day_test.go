@@ -28,6 +28,7 @@ func TestReadingADay(t *testing.T) {
 	db := []byte(noise(1, size))
 	file := fileset.Of(db)
 	v := Version{At: time.Now().UnixMilli(), Bot: "bot"}
+	var sums []fileset.Sum
 	for i := range seconds {
 		row := fileset.BlockSize + int64(random.Uint64()%(size/1024-16))*1024
 		_, _ = random.Read(db[row : row+1024])
@@ -36,6 +37,7 @@ func TestReadingADay(t *testing.T) {
 		file, err = fileset.Reread(bytes.NewReader(db), file, []int64{0, row / fileset.BlockSize}, size)
 		b.must(err)
 		v.Set = fileset.Set{}.With(fileset.Changes{"a": &fileset.File{Path: "a", Contents: file}})
+		sums = append(sums, v.Set.Sum())
 		v.Index++
 		v.Rev++
 		v.At += 1000
@@ -45,14 +47,14 @@ func TestReadingADay(t *testing.T) {
 		}
 	}
 	spans := b.Spans("bot")
-	span := spans[len(spans)-1]
+	span := spans[0] // its last moment takes the longest
 	began := time.Now()
 	stream := span.Stream(func(offset int64) ([]byte, int64, error) { return b.Piece(span, offset) })
 	got, err := Read(stream, Version{}, nil)
 	took := time.Since(began)
-	if err != nil || len(spans) != 1 || got.Set.Sum() != v.Set.Sum() {
-		t.Fatalf("%d spans end with version %d of %d: %v", len(spans), got.Index, v.Index, err)
+	if err != nil || got.Index != maxVersions || got.Set.Sum() != sums[got.Index-1] {
+		t.Fatalf("the first span ends with version %d, or with other files: %v", got.Index, err)
 	}
-	goal.AtMost(t, "reading a day's history of 100 MiB", 10*time.Second, []time.Duration{took}, nil)
-	t.Logf("FIGURE the history has %d MiB", span.Size>>20)
+	goal.AtMost(t, "reading the slowest moment of a day's history of 100 MiB", 10*time.Second, []time.Duration{took}, nil)
+	t.Logf("FIGURE the history has %d MiB", b.used()>>20)
 }

@@ -33,6 +33,7 @@ type segment struct {
 	// isTorn means that something follows the last whole version, so that nothing can be appended.
 	isTorn bool
 
+	versions   int
 	firstIndex uint64
 	firstAt    int64
 	last       Version // without its set
@@ -56,6 +57,7 @@ func (g *segment) count(r *record, end int64) {
 	g.lastSum = fileset.Sum(r.Sum)
 	g.until = r.At
 	g.size = end
+	g.versions++
 	if r.Opening != nil {
 		g.opening = *r.Opening
 		g.firstIndex = r.Index

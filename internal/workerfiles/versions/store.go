@@ -22,6 +22,8 @@ const (
 	retryAfter = time.Minute
 	// leastPatchBytes is how much a segment's later versions may take, even if its first is small.
 	leastPatchBytes = 32 << 20
+	// maxVersions bounds the time to read a segment: each version of a large database takes about 0.1 ms.
+	maxVersions = 30_000
 	// writtenFile has the value for queue.written. If that is wrong, the history gets a gap and no wrong version.
 	writtenFile = "written"
 )
@@ -235,7 +237,8 @@ func (s *Store) record(w *waiting) {
 // takes reports whether a version can be appended to the segment. A long segment would be slow to read, and much would
 // go with it when the disk is low.
 func (g *segment) takes(before *Version, w *waiting) bool {
-	isLong := g.size-g.firstSize > max(2*before.Set.Size(), leastPatchBytes)
+	isLarge := g.size-g.firstSize > max(2*before.Set.Size(), leastPatchBytes)
+	isLong := isLarge || g.versions >= maxVersions
 	return !g.isTorn && !isLong && g.endsWith(before) && w.At >= g.last.At
 }
 
