@@ -13,7 +13,7 @@ const { forNode, nodeAgent, readHeaders, warnIfUnhooked } = require('./redirect.
  * @extends {Map<string, string | null>}
  */
 class AnswerHeaders extends Map {
-  /** @param {Buffer[]} raw a flat list of names and values */
+  /** @param {(Buffer | string)[]} raw a flat list of names and values */
   constructor(raw) {
     super();
     for (let i = 0; i < raw.length; i += 2) this.set(raw[i].toString().toLowerCase(), raw[i + 1].toString());
@@ -33,7 +33,7 @@ class AnswerHeaders extends Map {
 /**
  * Returns a response in the form that the library calls ResponseLike.
  * @param {number} status
- * @param {Buffer[]} headers
+ * @param {(Buffer | string)[]} headers
  * @param {Buffer} body
  */
 function answer(status, headers, body) {
@@ -51,16 +51,18 @@ function answer(status, headers, body) {
 }
 
 /**
- * Returns a handler for undici's dispatch that collects a whole response.
+ * Returns a handler for undici's dispatch that collects a whole response. It has each method twice: undici up to 6
+ * knows only the first five, and undici from 8 on only the others.
  * @param {(answer: object) => void} resolve
  * @param {(error: Error) => void} reject
  */
 function collector(resolve, reject) {
   let status = 0;
-  /** @type {Buffer[]} */
+  /** @type {(Buffer | string)[]} */
   let headers = [];
   /** @type {Buffer[]} */
   const chunks = [];
+  const complete = () => resolve(answer(status, headers, Buffer.concat(chunks)));
   return {
     onConnect() {},
     onHeaders(/** @type {number} */ code, /** @type {Buffer[]} */ raw) {
@@ -68,8 +70,17 @@ function collector(resolve, reject) {
       headers = raw;
     },
     onData: (/** @type {Buffer} */ chunk) => chunks.push(chunk),
-    onComplete: () => resolve(answer(status, headers, Buffer.concat(chunks))),
+    onComplete: complete,
     onError: reject,
+
+    onRequestStart() {},
+    onResponseStart(/** @type {unknown} */ _, /** @type {number} */ code, /** @type {object} */ parsed) {
+      status = code;
+      headers = Object.entries(parsed).flat();
+    },
+    onResponseData: (/** @type {unknown} */ _, /** @type {Buffer} */ chunk) => chunks.push(chunk),
+    onResponseEnd: complete,
+    onResponseError: (/** @type {unknown} */ _, /** @type {Error} */ error) => reject(error),
   };
 }
 
