@@ -59,7 +59,13 @@ func (s *State) beginQuietWaitsAt(node string) {
 // staysUntilQuiet reports whether a copy's node drains, and the copy waits for a quiet moment before it leaves.
 func (x reconciler) staysUntilQuiet(cp *Copy) bool {
 	n := x.s.node(cp.Node)
-	return x.s.hasRules(rulesQuietDrain) && n != nil && n.Draining && x.Quiet.Copy == cp.ID
+	if !x.s.hasRules(rulesQuietDrain) || n == nil || !n.Draining || cp.State != CopyActive || !x.isWorker() {
+		return false
+	}
+	if x.movesWithMain() {
+		return slices.ContainsFunc(x.b.consumersThatMoveTogether(), (*Consumer).WaitsForQuiet)
+	}
+	return x.WaitsForQuiet()
 }
 
 // dropNeedlessWait ends the wait for a quiet moment if the wait has lost its purpose: the copy is no longer active, a

@@ -21,7 +21,9 @@ func (s *State) BotsWithFiles() iter.Seq[*Bot] {
 func (w *Worker) WritingRelease() uint64 {
 	current := w.Releases.Current
 	earlier := w.findWorkerCopy(func(cp *Copy) bool { return cp.Release != current && cp.State >= CopyActive })
-	if earlier == nil || w.AnyWorkerCopy(func(cp *Copy) bool { return cp.Release == current && cp.Serves() }) {
+	hasServed := w.Releases.inState(current, ReleaseStarting) == nil // it may have crashed beside a lingering copy
+	serves := w.AnyWorkerCopy(func(cp *Copy) bool { return cp.Release == current && cp.Serves() })
+	if earlier == nil || hasServed || serves {
 		return current
 	}
 	return earlier.Release

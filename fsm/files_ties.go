@@ -96,8 +96,11 @@ func (c *ReportTies) tiesAfter(b *Bot) Ties {
 	case b.usesSeveralNodes():
 		return Ties{}
 	case runs, isFirst:
-		outside := slices.Clip(c.Outside[:min(len(c.Outside), MaxOutsideFiles)])
-		next := Ties{Outside: outside, OutlastsMajority: c.MajorityStops && runs, Nodes: []string{id}}
+		next := Ties{Outside: t.Outside, Nodes: []string{id}} // a disk may not be mounted yet after a reboot
+		if runs {
+			next.Outside = slices.Clip(c.Outside[:min(len(c.Outside), MaxOutsideFiles)])
+			next.OutlastsMajority = c.MajorityStops
+		}
 		next.decline(b.Files.Unnamed.Declined)
 		isUnchanged := slices.Equal(next.Outside, t.Outside) && next.OutlastsMajority == t.OutlastsMajority
 		if !isUnchanged {

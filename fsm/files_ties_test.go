@@ -37,6 +37,12 @@ func TestEachNewFileOutsideNeedsTheOtherNodesAgain(t *testing.T) {
 	b.wantObstacle(2, "node joe has /a")
 }
 
+func TestAFileOutsideMayBeMissingWhileTheWorkerDoesNotRun(t *testing.T) {
+	b := plainBench(t)
+	b.must(hasOutside(joe, "/a"), raise(1, CopyGone), hasOutside(joe))
+	b.wantObstacle(2, "node joe has /a")
+}
+
 func TestALastSaveIsReportedBeforeTheWorkerRunsAgain(t *testing.T) {
 	b := plainBench(t)
 	b.must(&ReportTies{Bot: testBot, Node: joe, MajorityStops: true}, raise(1, CopyGone), hasOutside(mike))

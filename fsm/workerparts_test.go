@@ -270,3 +270,20 @@ func TestARollbackCallsOffNoRestart(t *testing.T) {
 		b.wantStarts(c.want)
 	}
 }
+
+func TestPartsWithFilesLeaveADrainingNodeTogether(t *testing.T) {
+	b := newPartsBench(t, "3", "", deploysWithFiles)
+	b.wantActive(placeOfCopy, "joe joe joe")
+	b.must(b.claim(joe, 11, ""))
+	b.must(b.writes(ToFiles, firstFiles)...)
+	b.must(&Drain{ID: joe.ID, On: true})
+	for _, part := range b.bot().workerParts() {
+		if len(b.bot().ServingNodes()) != 3 {
+			t.Fatalf("a part has ended before %s is quiet:\n%s", part.Name, b.describe())
+		}
+		b.must(&ReportUse{ConsumerRef: refOf(part), ID: part.Quiet.Copy, Version: part.Version})
+	}
+	if b.bot().AnyWorkerCopy(func(cp *Copy) bool { return cp.State == CopyActive && cp.Node == joe }) {
+		t.Errorf("a part stays:\n%s", b.describe())
+	}
+}

@@ -12,10 +12,7 @@ import (
 // UploadFiles keeps the workers' newest files in the bucket of the backups, until ctx ends. tried gets the result of
 // each attempt.
 func (n *Node) UploadFiles(ctx context.Context, tried func(error)) {
-	leads := func() bool {
-		_, isEstablished := n.raft.Load().Established()
-		return isEstablished
-	}
+	leads := func() (term uint64, leads bool) { return n.raft.Load().Established() }
 	u := filehistory.Uploader{
 		Schedule: n.o.Backup, State: n.Replica, ClusterID: n.ClusterID, Leads: leads, Seal: n.backups.Seal,
 		Tried: tried, Log: n.log,

@@ -112,7 +112,8 @@ func (h *hostRemains) isNewerThan(b *backup) bool {
 		return b.files.Unreplicated != "" || h.files.touched.After(since)
 	}
 	// Files that the bot had left before the backup are out of date, whoever has changed them since.
-	hasRunSince := h.marker == nil || h.marker.saved.After(since)
+	// A marker without a claim is of a host that has only been given the files.
+	hasRunSince := h.marker == nil || (h.marker.Claim != 0 && h.marker.saved.After(since))
 	return hasRunSince && !h.files.changed.Before(b.filesAt().Truncate(time.Second))
 }
 

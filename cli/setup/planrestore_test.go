@@ -71,6 +71,7 @@ func TestPlanOfARestore(t *testing.T) {
 		problem string
 		says    []string
 	}{
+		{name: "a host that was only given the files", changes: []change{left("b", 0, hour, hour)}},
 		{name: "wiped hosts", says: []string{
 			"goes on with the backup's files", "release 4 (commit abc1234, deployed 6h0m0s ago)", "botnode forget",
 		}},

@@ -36,13 +36,15 @@ type Uploader struct {
 	Schedule  backup.Schedule
 	State     *replica.Replica
 	ClusterID func() string
-	Leads     func() bool
+	// Leads reports whether this node leads, and in which term.
+	Leads func() (term uint64, leads bool)
 	// Seal returns how a backup is encrypted now.
 	Seal func() backupfile.Seal
 	// Tried is called with the result of each pass.
 	Tried func(error)
 	Log   *zap.Logger
 
+	term   uint64            // of the last pass
 	chains map[string]*chain // by bot
 	// hasSurplus means that the bucket may have patches that are no longer needed.
 	hasSurplus bool
@@ -52,6 +54,7 @@ type Uploader struct {
 type chain struct {
 	firstIndex uint64
 	begun      time.Time
+	keyID      string // of its first patch
 	last       versions.Version
 }
 
@@ -75,9 +78,14 @@ func (u *Uploader) Run(ctx context.Context) {
 
 // pass uploads what has changed since the last pass.
 func (u *Uploader) pass(ctx context.Context) error {
+	term, leads := u.Leads()
 	// A trial restore, whose bots are held, may have production's bucket in its settings.
-	if !u.Leads() || !u.State.Released() {
-		clear(u.chains) // the next leader removes them from the bucket
+	mayUpload := leads && u.State.Released()
+	if !mayUpload || term != u.term {
+		clear(u.chains) // another leader removes them from the bucket, and may have done so between two passes
+	}
+	u.term = term
+	if !mayUpload {
 		return nil
 	}
 	var all []versions.Version
@@ -122,14 +130,17 @@ func (u *Uploader) update(ctx context.Context, v *versions.Version) error {
 			c.last = *v
 		}
 		isOld := time.Since(c.begun) >= min(chainTime, u.Schedule.Reach())
-		if !isOld || c.last.Index == c.firstIndex {
+		isLong := isOld && c.last.Index != c.firstIndex
+		hasRetiredKey := c.keyID != u.Seal().KeyID && v.Index != c.firstIndex
+		if !isLong && !hasRetiredKey {
 			return nil
 		}
 	}
+	keyID := u.Seal().KeyID
 	if err := u.upload(ctx, new(versions.Version), v); err != nil {
 		return err
 	}
-	u.chains[v.Bot] = &chain{firstIndex: v.Index, begun: time.Now(), last: *v}
+	u.chains[v.Bot] = &chain{firstIndex: v.Index, begun: time.Now(), keyID: keyID, last: *v}
 	u.hasSurplus = true
 	return nil
 }

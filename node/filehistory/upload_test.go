@@ -105,6 +105,10 @@ func TestTheBucketFollowsTheFiles(t *testing.T) {
 	b.must(b.send(second, 22, "five"))
 	b.has("five", "0-22")
 
-	b.must(second.send(t.Context(), 23, nil)) // the bot was removed
+	second.chains["my-bot"].keyID = "retired"
+	b.must(b.send(second, 23, "five"))
+	b.has("five", "0-23")
+
+	b.must(second.send(t.Context(), 24, nil)) // the bot was removed
 	b.has("", "")
 }

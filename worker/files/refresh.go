@@ -2,6 +2,7 @@ package files
 
 import (
 	"context"
+	"io/fs"
 	"slices"
 
 	"github.com/botnode/botnode/internal/storage/durable"
@@ -39,8 +40,7 @@ func (k *Keeper) Refresh(ctx context.Context) error {
 	f.claim.files = files
 	f.marker = marker{Paths: old.Paths, Node: old.Node, Lineage: lineage} // without a claim
 	roots := slices.DeleteFunc(slices.Clone(f.roots), func(r *root) bool {
-		mayBeShared := resolve(r.at) != r.at || !isOnSameMount(home, r.at) // the running worker may be using it
-		return mayBeShared || !slices.Contains(old.Paths, r.path)
+		return !slices.Contains(old.Paths, r.path) || mayBeShared(home, r.at)
 	})
 	if _, err := f.collect(old); err != nil {
 		return err
@@ -52,6 +52,16 @@ func (k *Keeper) Refresh(ctx context.Context) error {
 		return err
 	}
 	return f.saveMarker()
+}
+
+// mayBeShared reports whether a location leads out of the home's disk, so that the running worker may be using it.
+func mayBeShared(home, at string) bool {
+	return resolve(at) != at || nil != walk(at, at, func(below string, info fs.FileInfo) error {
+		if info.Mode().Type() != fs.ModeSymlink && !isOnSameMount(home, below) {
+			return fs.SkipAll
+		}
+		return nil
+	})
 }
 
 func (k *Keeper) isInUse() bool {

@@ -107,7 +107,9 @@ func (c *WorkerCopy) checkQuietWait(v *view) {
 		return
 	}
 	longest := longestQuietWait(recorded.Limit, &c.settings)
-	if recorded.Limit == fsm.DefaultWait && v.bot.Home.IsReturning { // no copy lingers for one on another node
+	self, _ := v.state.Node(c.host.Self.ID)
+	leavesItsNode := v.bot.Home.IsReturning || self.Draining
+	if recorded.Limit == fsm.DefaultWait && leavesItsNode { // no copy lingers for one on another node
 		longest = millis(c.settings.QuietTimeoutMS)
 	}
 	w.begin(recorded.Version, c.now(), longest)

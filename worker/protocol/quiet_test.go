@@ -155,7 +155,7 @@ func TestEachReturnHomeWaitsForAQuietMoment(t *testing.T) {
 }
 
 func TestANodesDrainWaitsForAQuietMoment(t *testing.T) {
-	r := newRigWith(link.Settings{QuietTimeoutMS: 120_000})
+	r := newRigWith(link.Settings{QuietTimeoutMS: 120_000, Overlap: true})
 	c := r.serve()
 	other := fsm.NodeRef{ID: "other", Inc: 1}
 	r.apply(&fsm.Up{Node: other})
