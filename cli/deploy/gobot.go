@@ -111,7 +111,7 @@ func (c *goCall) change(ctx context.Context, occasion string, run func(*setup.Go
 	if timeout <= 0 {
 		return terminal.Usagef("--timeout must be positive")
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout+max(watch, 0))
+	ctx, cancel := context.WithTimeout(ctx, timeout+2*max(watch, 0)) // one node is watched first, and then all
 	defer cancel()
 	bot, err := c.OpenGoBot(ctx, c.progress)
 	if err != nil {

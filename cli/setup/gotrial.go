@@ -52,10 +52,13 @@ func (b *GoBot) change(ctx context.Context, target goTarget) error {
 	return nil
 }
 
-// try brings the target to all nodes, and watches it there if that was asked for.
+// try brings the target to all nodes. If it is to be watched, that is done on one node first, and then on all.
 func (g *rolling) try(ctx context.Context) error {
 	if g.watchTime <= 0 {
 		return g.reachAll(ctx)
+	}
+	if err := g.tryOnOneNode(ctx); err != nil {
+		return err
 	}
 	if err := g.reachAll(ctx); err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/botnode/botnode/admin/api"
@@ -18,8 +19,12 @@ import (
 
 // This file looks at what a new build of a bot in Go does for its users.
 
-// buildTrial is how long the cluster judges a new build, beyond the time of --watch.
-const buildTrial = 5 * time.Minute
+const (
+	// firstWatch is how long a watched build runs on its first node alone, at most.
+	firstWatch = time.Minute
+	// buildTrial is how long the cluster judges a new build, beyond the time of --watch.
+	buildTrial = 5 * time.Minute
+)
 
 // isNewBuild reports whether the target has other code than the hosts have accepted, and is no rollback.
 func (g *rolling) isNewBuild() bool {
@@ -44,10 +49,61 @@ func (g *rolling) beginTrial(ctx context.Context, at *goNode) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, observeTimeout)
 	defer cancel()
-	lasts := buildTrial + g.watchTime
+	lasts := buildTrial + min(g.watchTime, firstWatch) + g.watchTime
 	trial := api.BuildTrial{Build: g.target.Build.Name, Served: g.servedBuilds(), ForMS: lasts.Milliseconds()}
 	if err := g.client(at.machine).BeginTrial(ctx, trial); err != nil && !errors.Is(err, context.Canceled) {
 		g.printf("note: the status won't tell if this build fails for its users: %s\n", err.Error())
+	}
+}
+
+// tryOnOneNode gives a new build to one node that has a shard, and watches it there. So a bad build meets only that
+// node's users, and one restart ends it. A cluster that isn't well gets the build at once, since it may be the cure.
+func (g *rolling) tryOnOneNode(ctx context.Context) error {
+	first, shard := g.firstToTry()
+	if first == nil || !g.isNewBuild() || len(g.nodes) == 1 || len(g.unsteady()) > 0 {
+		return nil
+	}
+	for _, n := range g.nodes {
+		n.isDue = n == first
+	}
+	err := g.restartAll(ctx)
+	if err == nil && slices.Contains(g.nodes, first) { // or its host was lost
+		g.returnShard(ctx, first, shard)
+		duration := min(g.watchTime, firstWatch)
+		g.printf("watching it on %s alone for %s\n", first.host, duration)
+		err = g.watch(ctx, duration)
+	}
+	for _, n := range g.nodes {
+		n.isDue = n != first
+	}
+	return err
+}
+
+// firstToTry returns a node that has a shard, and that shard. It prefers a follower, whose restart needs no election.
+func (g *rolling) firstToTry() (first *goNode, shard api.Shard) {
+	for _, n := range g.nodes {
+		i := slices.IndexFunc(n.status.Shards, func(sh api.Shard) bool { return sh.Owner == n.id })
+		if i >= 0 && (first == nil || first.isLeader) {
+			first = n
+			shard = n.status.Shards[i]
+		}
+	}
+	return first, shard
+}
+
+// returnShard gives a node the shard back that it has handed over for its restart, unless it has one by now.
+func (g *rolling) returnShard(ctx context.Context, to *goNode, shard api.Shard) {
+	hasShard := slices.ContainsFunc(to.status.Shards, func(sh api.Shard) bool { return sh.Owner == to.id })
+	if hasShard || shard.Pin != "" { // an operator's pin brings it back, and has to stay
+		return
+	}
+	// A move pins the shard, so not even Ctrl-C may come between the two requests.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*observeTimeout)
+	defer cancel()
+	client := g.client(to.machine)
+	id := strconv.Itoa(shard.ID)
+	if err := errors.Join(client.MoveShard(ctx, id, to.id), client.MoveShard(ctx, id, "")); err != nil {
+		g.printf("note: %s may have no shard, or shard %s may be pinned to it: %s\n", to.host, id, err.Error())
 	}
 }
 

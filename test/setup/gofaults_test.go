@@ -21,15 +21,16 @@ func (s goSite) usedBy(users int, command string) {
 }
 
 // watchedDeploy deploys a version, calls use while that is watched, and asserts how the deploy ends.
-func (s goSite) watchedDeploy(version string, use func(), want int, texts ...string) {
+func (s goSite) watchedDeploy(version string, use func(), want int, texts ...string) (output string) {
 	s.t.Helper()
 	s.writeVersion(version)
-	deploy := s.begin("botnode deploy --watch 30s")
+	deploy := s.begin("botnode deploy --watch 15s")
 	wait.Within(s.t, "the watch", runTimeout, func() error {
 		return wait.That(strings.Contains(deploy.Log(), "watching it"), "%s", deploy.Log())
 	})
 	use()
 	s.ends(deploy, want, texts...)
+	return deploy.Log()
 }
 
 func TestGoBuildThatFailsForItsUsersIsRolledBack(t *testing.T) {
@@ -40,7 +41,11 @@ func TestGoBuildThatFailsForItsUsersIsRolledBack(t *testing.T) {
 
 	// The second build has the error of the first, which has never served, and so excuses nothing.
 	for _, version := range []string{"panicking", "panicking again"} {
-		s.watchedDeploy(version, func() { s.usedBy(3, "about") }, 6, "3 users have met error", "Panic in", "putting build")
+		out := s.watchedDeploy(version, func() { s.usedBy(3, "about") }, 6,
+			"alone", "3 users have met error", "Panic in")
+		if tried, _, _ := strings.Cut(out, "putting build"); strings.Count(tried, "restarting the node") != 1 {
+			t.Errorf("more than one node has got the build:\n%s", out)
+		}
 		s.runs("first", greeting)
 	}
 
