@@ -122,7 +122,7 @@ func notCurrent(ids []string, all map[string]Progress, last uint64, limit time.D
 }
 
 // transferTo makes a follower stand for election once it has the last entry. Proposals are rejected meanwhile, for two
-// election timeouts at most (longer on a slow disk), because a candidate that lacks an entry would lose.
+// election timeouts at most (longer with a slow disk or line), because a candidate that lacks an entry would lose.
 func (r *Raft) transferTo(ctx context.Context, term uint64, id string) error {
 	if !r.proposals.suspended.CompareAndSwap(false, true) {
 		return fmt.Errorf("%w: %w", ErrNotLeader, raft.ErrLeadershipTransferInProgress)
@@ -138,7 +138,11 @@ func (r *Raft) transferTo(ctx context.Context, term uint64, id string) error {
 		appending += 2 * election
 	}
 	appendedBy := time.Now().Add(appending)
-	awaitAtMost(ctx, appending+election/2, func() bool {
+	replicating := election / 2
+	if r.IsSlow(id) { // the last entry may wait for two earlier requests, and each takes a round trip
+		replicating += election
+	}
+	awaitAtMost(ctx, appending+replicating, func() bool {
 		allAppended := r.proposals.idle() || time.Now().After(appendedBy)
 		followerHasAll := allAppended && complete()
 		return followerHasAll || !r.lead.leads(term)

@@ -175,6 +175,10 @@ func (f *faultyNode) Apply(ctx context.Context, build func(*fsm.State) fsm.Comma
 	return f.bedNode.Apply(ctx, build)
 }
 
+func (f *faultyNode) Propose(ctx context.Context, cmd fsm.Command) (fsm.Result, error) {
+	return f.Apply(ctx, func(*fsm.State) fsm.Command { return cmd })
+}
+
 func (f *faultyNode) RoundTrip(r *http.Request) (*http.Response, error) {
 	const oneWay = 50 * time.Millisecond
 	name := r.Method

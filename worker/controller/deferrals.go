@@ -17,6 +17,22 @@ import (
 // defers the interaction in its place, and withdraws the deferral if the program never answers. Package protocol
 // decides when. This file sends those requests, and keeps the deferral.Record that the cluster has of each deferral.
 
+// isDecisionToDefer reports whether a command makes the first record of an interaction, for a deferral.
+func isDecisionToDefer(cmd fsm.Command) bool {
+	put, isPut := cmd.(*fsm.PutDeferral)
+	return isPut && put.Record.Rev == 0 && put.Record.Type != 0 && put.Record.Notice == deferral.NoNotice
+}
+
+// proposeDeferral returns as soon as the leader says that this node has won the record. To wait until the node has
+// applied it would take further round trips, and all of a slow leader's transfer of the leadership.
+func (h *Host) proposeDeferral(ctx context.Context, cmd fsm.Command) (fsm.Result, error) {
+	res, err := h.o.Backend.Propose(ctx, cmd)
+	if err == nil && res.Code != fsm.OK {
+		err = h.o.Backend.Sync(ctx) // for the winner's record
+	}
+	return res, err
+}
+
 // sendDeferral starts to send a deferral to Discord. Host.mu is held.
 func (h *Host) sendDeferral(a protocol.Defer) {
 	h.startCall(a.Call, callbackTimeout, func(ctx context.Context) (fsm.Result, error) {
@@ -25,6 +41,14 @@ func (h *Host) sendDeferral(a protocol.Defer) {
 			return fsm.Result{}, err
 		}
 		late.Notice = a.Notice
+		if a.Record.Rev > late.Record.Rev {
+			late.Record = a.Record
+		}
+		if a.DecidedRev != 0 {
+			// A slow commit of the record may have outlasted the node's freshness. But the cluster has agreed on this
+			// request, and a repeat would need another such commit.
+			ctx = rest.Ungated(ctx)
+		}
 		switch {
 		case late.Record.IsRefusal():
 			ctx = rest.WithObserver(ctx, nodeObserver{h, a.Interaction, story.Stopped})

@@ -164,6 +164,9 @@ func (h *Host) propose(a protocol.Propose) {
 		if _, isAllow := a.Cmd.(*fsm.Allow); isAllow { // it is frequent, and the protocol waits for it in the state
 			return h.o.Backend.Propose(ctx, a.Cmd)
 		}
+		if isDecisionToDefer(a.Cmd) {
+			return h.proposeDeferral(ctx, a.Cmd)
+		}
 		return h.apply(ctx, a.Cmd)
 	})
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
+	"github.com/botnode/botnode/internal/events/deferral"
 	"github.com/botnode/botnode/worker/link"
 )
 
@@ -50,6 +51,8 @@ type (
 		*Call
 		Interaction *Interaction
 		DecidedRev  uint64
+		// Record is the interaction's record, if the host knows it. The node may not have applied it yet.
+		Record deferral.Record
 		// Notice is the text to send in place of a deferral, if the record says that the bot was stopped.
 		Notice string
 	}

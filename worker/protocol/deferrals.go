@@ -153,6 +153,10 @@ func (d deferrer) step(in *Interaction) (goOn bool) {
 	lastCall := w.call
 	w.call = nil
 	r := d.bot.Deferral(in.recordName)
+	ownChange := recordMadeBy(lastCall)
+	if ownChange.Rev > r.Rev { // the leader's answer has come before the entry
+		r = ownChange
+	}
 	if r.Rev != w.revision {
 		w.revision = r.Rev
 		w.changedAt = d.now()
@@ -163,7 +167,6 @@ func (d deferrer) step(in *Interaction) (goOn bool) {
 	if age > millis(fsm.InteractionLife) || (r.Deleted && !r.AwaitsNotice()) {
 		return false
 	}
-	ownChange := recordMadeBy(lastCall)
 	mayAct := d.host.at.Contact || ownChange.Rev != 0
 	if !mayAct && age >= answerWindow {
 		// A node that replays its log reads thousands of old interactions, and takes a step after each entry. If each
@@ -233,7 +236,7 @@ func (d deferrer) followRecord(in *Interaction, r deferral.Record, age time.Dura
 	case !r.MayBeDeferred(): // Discord has refused the deferral
 		return false
 	case r.Outcome == deferral.Unsent: // no response of Discord is recorded yet
-		d.sendDeferral(in, age, ownRev)
+		d.sendDeferral(in, r, age, ownRev)
 	case isClick && (r.Notice != deferral.NoNotice || !d.bot.WorkerDefers()):
 		return false
 	case d.isAbandoned(in, &r, age):
@@ -289,9 +292,12 @@ func (d deferrer) sendRefusal(in *Interaction, r deferral.Record, age time.Durat
 
 // sendDeferral sends the deferral of a record that has no outcome yet: at once if this host has decided on it, and
 // else when the host that has decided seems to have died. decidedRev is as in Defer.
-func (d deferrer) sendDeferral(in *Interaction, age time.Duration, decidedRev uint64) {
-	if decidedRev != 0 || d.host.due(in.watch.changedAt+resendWait(age)) {
-		d.host.emit(Defer{Call: d.beginRequest(in), Interaction: in, DecidedRev: decidedRev})
+func (d deferrer) sendDeferral(in *Interaction, r deferral.Record, age time.Duration, decidedRev uint64) {
+	// If the record has come so late, its winner may not know that it has won: a change of leader loses the answer.
+	ageAtChange := age - (d.now() - in.watch.changedAt)
+	isLastChance := age < answerWindow && ageAtChange+resendAfter >= answerWindow
+	if decidedRev != 0 || isLastChance || d.host.due(in.watch.changedAt+resendWait(age)) {
+		d.host.emit(Defer{Call: d.beginRequest(in), Interaction: in, Record: r, DecidedRev: decidedRev})
 	}
 }
 

@@ -40,7 +40,7 @@ func (d deferrer) followNotice(in *Interaction, r deferral.Record, age time.Dura
 	case needsDeferral && in.Kind != origin.Modal: // a form stays open instead, with its text and Discord's error
 		d.proposeRecord(in, withDeferralForNotice(in, r))
 	case r.Type != 0 && r.Outcome == deferral.Unsent:
-		d.sendDeferral(in, age, ownChange.Rev)
+		d.sendDeferral(in, r, age, ownChange.Rev)
 	case ownChange.NoticeStage == deferral.NoticeClaimed:
 		d.host.emit(SendNotice{Call: d.beginRequest(in), Interaction: in, Text: d.bot.Config.NoticeText(r.Notice)})
 	case !isClaimedByOther || d.host.due(in.watch.changedAt+noticeAgainAfter):
