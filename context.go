@@ -85,9 +85,10 @@ func (c *Context) Raw() []byte { return c.entry.Raw }
 //     GUILD_CREATE still has the rest.
 //   - If an interaction comes from a forum, a media channel, a category, or a channel of a new kind, that channel is
 //     given as a text channel. A private channel without a recipient gets a recipient without a name.
+//   - The use of a component of a new kind, such as an item of an overflow menu, is given as a click on a button.
 //   - If a member's roles were sent as objects, the member gets the ids of those roles.
 //   - Any other unreadable event gives an error that names the field. A handler that returns this error isn't run
-//     again: the event becomes a dead letter at once, which a program with a newer disgo can retry. An interaction is
+//     again: the event becomes a dead letter at once, which a program with a newer botnode can retry. An interaction is
 //     dropped instead, since it would have expired by then.
 //
 // Decode gives each object its guild, and reads what disgo's own decoding misses, such as poll votes and a role's tags.
@@ -105,8 +106,7 @@ func decodeAs[E gateway.EventData](c *Context) (E, error) {
 	}
 	event, err := payload.DecodeAs[E](&c.rt.decoded, e)
 	if err != nil {
-		err = fmt.Errorf("%w: %w; upgrade the disgo library, or use OnRaw to get the raw JSON",
-			shard.ErrUnreadable, err)
+		err = fmt.Errorf("%w: %w; upgrade botnode, or use OnRaw to get the raw JSON", shard.ErrUnreadable, err)
 	}
 	return event, err
 }

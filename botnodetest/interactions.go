@@ -117,7 +117,7 @@ func (c *Cluster) click(click lab.Click) *Sent {
 }
 
 // Submit simulates a user submitting a modal, by its custom_id or its title, with a text for each of its inputs. If
-// the bot has opened that modal, inputs that don't fit it fail the test.
+// the bot has opened that modal, inputs that don't fit it fail the test. A color picker takes a text like "#5865F2".
 func (c *Cluster) Submit(name string, inputs map[string]string) *Sent {
 	c.t.Helper()
 	return c.submit(sim.Interact{}, name, inputs)
@@ -130,7 +130,8 @@ func (c *Cluster) submit(by sim.Interact, name string, inputs map[string]string)
 	if err != nil {
 		c.fail("%v", err)
 	}
-	return c.interact("the modal "+name, fmt.Sprintf(" %q", inputs), lab.Submission(by, customID, filled))
+	submission := lab.Submission(by, customID, filled, c.Discord().ColorPickers(by.User, customID)...)
+	return c.interact("the modal "+name, fmt.Sprintf(" %q", inputs), submission)
 }
 
 // awaitCallbacks waits for the first answer to each user's last interaction, which may be about to open a modal.

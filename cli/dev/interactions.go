@@ -198,7 +198,8 @@ func (s *session) submit(_ context.Context, rest string) error {
 	if err != nil {
 		return err
 	}
-	return checkDelivered(s.lab.Discord().Interact(lab.Submission(s.actor, customID, inputs)))
+	colors := s.lab.Discord().ColorPickers(s.actor.User, customID)
+	return checkDelivered(s.lab.Discord().Interact(lab.Submission(s.actor, customID, inputs, colors...)))
 }
 
 func checkDelivered(x *sim.Interacted, err error) error {

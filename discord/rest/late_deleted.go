@@ -8,6 +8,7 @@ import (
 	"path"
 	"strings"
 
+	"github.com/botnode/botnode/internal/events/component"
 	"github.com/botnode/botnode/internal/events/deferral"
 )
 
@@ -112,28 +113,13 @@ func (f ChannelFallback) unseen(body content) []byte {
 			fields["type"] = "rich"
 		}
 	}
-	numberComponents(message["components"], 0)
+	for i, c := range component.All(message["components"]) {
+		if c["id"] == nil { // Discord numbers those that have no id
+			c["id"] = i + 1
+		}
+	}
 	raw, _ := json.Marshal(message) // can't fail: these are plain values
 	return raw
-}
-
-// numberComponents gives an id to each component in decoded JSON that has none, as Discord does. It counts the
-// components on from last, and returns the count.
-func numberComponents(value any, last int) int {
-	switch value := value.(type) {
-	case []any:
-		for _, component := range value {
-			last = numberComponents(component, last)
-		}
-	case map[string]any:
-		last++
-		if value["id"] == nil {
-			value["id"] = last
-		}
-		last = numberComponents(value["components"], last)
-		last = numberComponents(value["accessory"], last)
-	}
-	return last
 }
 
 // timestampLayout is how Discord writes times. Python before 3.11 reads no "Z".

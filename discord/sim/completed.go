@@ -84,7 +84,9 @@ func completedComponents(list []json.RawMessage, message ID) []obj {
 		completeMedia(c, message)
 		nameEmojis(append(objectsIn(c["options"]), c))
 		for _, item := range objectsIn(c["items"]) {
-			setDefaults(item, mediaDefaults)
+			if intIn(c["type"]) == componentGallery {
+				setDefaults(item, mediaDefaults)
+			}
 			completeMedia(item, message)
 		}
 	}
@@ -94,8 +96,10 @@ func completedComponents(list []json.RawMessage, message ID) []obj {
 // withInner lists the components, each followed by those in it.
 func withInner(components []obj) (all []obj) {
 	for _, c := range components {
-		all = append(all, c)
-		all = append(all, withInner(slices.Concat(objectsIn(c["components"]), objectsIn(c["accessory"])))...)
+		if c["type"] != nil { // items and groups have none
+			all = append(all, c)
+		}
+		all = append(all, withInner(objectsIn([]any{c["components"], c["accessory"], c["items"], c["groups"]}))...)
 	}
 	return all
 }

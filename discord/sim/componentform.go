@@ -10,26 +10,31 @@ import (
 
 // Types of components (components/reference.mdx).
 const (
-	componentRow       = 1
-	componentButton    = 2
-	componentMenu      = 3
-	componentInput     = 4
-	componentSection   = 9
-	componentText      = 10
-	componentThumbnail = 11
-	componentGallery   = 12
-	componentFile      = 13
-	componentSeparator = 14
-	componentContainer = 17
-	componentLabel     = 18
+	componentRow         = 1
+	componentButton      = 2
+	componentMenu        = 3
+	componentInput       = 4
+	componentSection     = 9
+	componentText        = 10
+	componentThumbnail   = 11
+	componentGallery     = 12
+	componentFile        = 13
+	componentSeparator   = 14
+	componentContainer   = 17
+	componentLabel       = 18
+	componentCollapsible = 24
+	componentOverflow    = 25
+	componentMenuItem    = 26
+	componentColor       = 28
 )
 
 // The types that may stand in each place.
 var (
-	inRow       = []int{componentButton, componentMenu, 5, 6, 7, 8}
-	inContainer = []int{
+	inRow         = []int{componentButton, componentOverflow, componentMenu, 5, 6, 7, 8}
+	inCollapsible = []int{
 		componentRow, componentSection, componentText, componentGallery, componentFile, componentSeparator,
 	}
+	inContainer = append(slices.Clip(inCollapsible), componentCollapsible)
 	inMessageV2 = append(slices.Clip(inContainer), componentContainer)
 	inModal     = []int{componentRow, componentText, componentLabel}
 )
@@ -43,8 +48,10 @@ type componentForm struct {
 	Placeholder string `json:"placeholder"`
 	Content     string `json:"content"`
 	URL         string `json:"url"`
+	Disabled    bool   `json:"disabled"`
 	Options     []struct{ Label, Value, Description string }
-	Items       []json.RawMessage
+	Items       []componentForm // of a gallery or a collapsible; they have no type
+	Groups      []componentForm // of an overflow menu; they have no type either
 	Components  []componentForm
 	Accessory   *componentForm
 	Component   *componentForm // of a label
@@ -54,6 +61,8 @@ type componentForm struct {
 	Required  *bool    `json:"required"`
 	MinLength *float64 `json:"min_length"`
 	MaxLength *float64 `json:"max_length"`
+
+	Default any `json:"default"` // of a color picker; a checkbox has true or false there
 }
 
 func readComponents(list []json.RawMessage) (out []componentForm) {
@@ -66,10 +75,13 @@ func readComponents(list []json.RawMessage) (out []componentForm) {
 // flatten lists components and all that is in them.
 func flatten(list []componentForm) (out []componentForm) {
 	for _, c := range list {
-		out = append(append(out, c), flatten(c.Components)...)
+		if c.Type != 0 {
+			out = append(out, c)
+		}
+		out = append(out, flatten(slices.Concat(c.Components, c.Items, c.Groups))...)
 		for _, inner := range []*componentForm{c.Accessory, c.Component} {
 			if inner != nil {
-				out = append(out, *inner)
+				out = append(out, flatten([]componentForm{*inner})...)
 			}
 		}
 	}
@@ -89,6 +101,9 @@ func displayedTexts(list []componentForm) (texts []string) {
 // checkComponents validates the components of a message. Without the flag of components v2 it has only rows.
 func checkComponents(list []componentForm, v2 bool) *formProblem {
 	if !v2 {
+		if slices.ContainsFunc(flatten(list), func(c componentForm) bool { return c.Type == componentOverflow }) {
+			return problem("BASE_TYPE_CHOICES", "An overflow menu needs the flag IS_COMPONENTS_V2.")
+		}
 		return cmp.Or(atMost(len(list), 5), checkEach(list, componentRow), checkCustomIDs(list))
 	}
 	if len(flatten(list)) > 40 {
@@ -133,7 +148,8 @@ func (c *componentForm) check() *formProblem {
 	switch c.Type {
 	case componentRow:
 		most := 5
-		if slices.ContainsFunc(c.Components, func(c componentForm) bool { return c.Type != componentButton }) {
+		isMenu := func(c componentForm) bool { return c.Type != componentButton && c.Type != componentOverflow }
+		if slices.ContainsFunc(c.Components, isMenu) {
 			most = 1 // a menu takes the whole row
 		}
 		return c.checkChildren(most, inRow...)
@@ -143,7 +159,7 @@ func (c *componentForm) check() *formProblem {
 		if c.Accessory == nil {
 			return problem("BASE_TYPE_REQUIRED", "This field is required", "accessory")
 		}
-		p := cmp.Or(oneOf(c.Accessory.Type, componentButton, componentThumbnail), c.Accessory.check())
+		p := cmp.Or(oneOf(c.Accessory.Type, componentButton, componentThumbnail, componentOverflow), c.Accessory.check())
 		return cmp.Or(c.checkChildren(3, componentText), p.under("accessory"))
 	case componentText:
 		return length(c.Content, 4000, "content")
@@ -151,6 +167,12 @@ func (c *componentForm) check() *formProblem {
 		return oneTo(len(c.Items), 10, "items")
 	case componentButton:
 		return c.checkButton()
+	case componentCollapsible:
+		return c.checkCollapsible()
+	case componentOverflow:
+		return c.checkOverflow()
+	case componentMenuItem:
+		return c.checkMenuItem()
 	}
 	if slices.Contains(inRow, c.Type) {
 		return c.checkMenu()
@@ -170,6 +192,33 @@ func (c *componentForm) checkButton() *formProblem {
 		return cmp.Or(label, length(c.URL, 512, "url"))
 	case premium:
 		return nil
+	}
+	return cmp.Or(label, length(c.CustomID, 100, "custom_id"))
+}
+
+func (c *componentForm) checkCollapsible() *formProblem {
+	p := oneTo(len(c.Items), 10)
+	for i, item := range c.Items {
+		inner := cmp.Or(length(item.Label, 100, "label"), item.checkChildren(40, inCollapsible...))
+		p = cmp.Or(p, inner.under(strconv.Itoa(i)))
+	}
+	return p.under("items")
+}
+
+func (c *componentForm) checkOverflow() *formProblem {
+	p := oneTo(len(flatten(c.Groups)), 8)
+	for i, group := range c.Groups {
+		inner := cmp.Or(atMost(textLen(group.Label), 80, "label"), group.checkChildren(8, componentMenuItem))
+		p = cmp.Or(p, inner.under(strconv.Itoa(i)))
+	}
+	return p.under("groups")
+}
+
+func (c *componentForm) checkMenuItem() *formProblem {
+	const link = 3 // a style
+	label := length(c.Label, 80, "label")
+	if c.Style == link {
+		return cmp.Or(label, length(c.URL, 512, "url"))
 	}
 	return cmp.Or(label, length(c.CustomID, 100, "custom_id"))
 }

@@ -6,7 +6,7 @@ import (
 	"slices"
 )
 
-// Component is a button or a menu of a message, as a user sees it.
+// Component is a button or a menu of a message, as a user sees it. An item of an overflow menu counts as a button.
 type Component struct {
 	CustomID string
 	Label    string   // a button's label, or a menu's placeholder
@@ -20,7 +20,7 @@ type Component struct {
 func (s *Server) Components(channel, message ID) []Component {
 	s.world.mu.Lock()
 	defer s.world.mu.Unlock()
-	return componentsIn(decode(s.world.history(channel).rows[message])["components"])
+	return componentsIn(s.world.history(channel).rows[message])
 }
 
 // CustomIDs lists the custom_ids of all buttons and menus that there are.
@@ -29,7 +29,7 @@ func (s *Server) CustomIDs() (ids []string) {
 	defer s.world.mu.Unlock()
 	for _, h := range s.world.msgs {
 		for _, m := range h.rows {
-			for _, c := range componentsIn(decode(m)["components"]) {
+			for _, c := range componentsIn(m) {
 				ids = append(ids, c.CustomID)
 			}
 		}
@@ -38,42 +38,23 @@ func (s *Server) CustomIDs() (ids []string) {
 	return slices.Compact(ids)
 }
 
-// buttonType is the component type of a button.
-const buttonType = "2"
-
-// componentsIn finds the components with a custom_id at any depth: rows, sections and containers
-// nest.
-func componentsIn(v any) (out []Component) {
-	switch v := v.(type) {
-	case []any:
-		for _, one := range v {
-			out = append(out, componentsIn(one)...)
+// componentsIn finds the components of a message that have a custom_id, at any depth.
+func componentsIn(message raw) (out []Component) {
+	for _, f := range flatten(read[struct{ Components []componentForm }](message).Components) {
+		if f.CustomID == "" {
+			continue
 		}
-	case map[string]any:
-		if id, ok := v["custom_id"].(string); ok {
-			return []Component{componentOf(id, v)}
+		c := Component{CustomID: f.CustomID, Label: f.Label, Type: f.Type, Disabled: f.Disabled}
+		c.Menu = f.Type != componentButton && f.Type != componentMenuItem
+		if c.Menu {
+			c.Label = f.Placeholder
 		}
-		out = append(componentsIn(v["components"]), componentsIn(v["accessory"])...)
+		for _, o := range f.Options {
+			c.Values = append(c.Values, o.Value)
+		}
+		out = append(out, c)
 	}
 	return out
-}
-
-func componentOf(id string, v map[string]any) Component {
-	c := Component{CustomID: id, Menu: string(encode(v["type"])) != buttonType}
-	c.Type = read[int](encode(v["type"]))
-	c.Disabled, _ = v["disabled"].(bool)
-	c.Label, _ = v["label"].(string)
-	if c.Menu {
-		c.Label, _ = v["placeholder"].(string)
-	}
-	options, _ := v["options"].([]any)
-	for _, o := range options {
-		if o, ok := o.(map[string]any); ok {
-			value, _ := o["value"].(string)
-			c.Values = append(c.Values, value)
-		}
-	}
-	return c
 }
 
 // Component returns the newest message that has a component with this custom_id, and its channel.
@@ -117,7 +98,7 @@ func (w *world) findComponent(viewer, in ID, match func(Component) bool) (c Comp
 			if key < message || !bytes.Contains(m, []byte(`"custom_id"`)) || w.hides(id, m, viewer) {
 				continue
 			}
-			list := componentsIn(decode(m)["components"])
+			list := componentsIn(m)
 			if i := slices.IndexFunc(list, match); i >= 0 {
 				c = list[i]
 				channel = id

@@ -33,7 +33,19 @@ func TestMessagesAreCheckedOnEveryRoute(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		const v2 = `"flags":32768,"content":null,"components":`
 		numbered := `{"type":2,"style":1,"custom_id":"#"}`
+		collapsible := func(inner string) string { return `{"type":24,"items":[{"label":"a","components":[` + inner + `]}]}` }
+		overflow := func(items int) string {
+			menu := `{"type":25,"groups":[{"components":[` + times(items, `{"type":26,"label":"a","custom_id":"#"}`) + `]}]}`
+			return `{"type":1,"components":[` + button + `,` + menu + `]}`
+		}
 		for fields, outcome := range map[string]string{
+			v2 + `[{"type":17,"components":[` + collapsible(overflow(8)) + `]}]`: "ok",
+			v2 + `[` + collapsible(times(39, display)) + `]`:                     "ok",
+			v2 + `[` + collapsible(times(40, display)) + `]`:                     invalid,
+			v2 + `[` + collapsible(collapsible(display)) + `]`:                   invalid,
+			v2 + `[` + overflow(9) + `]`:                                         invalid,
+			`"components":[` + overflow(1) + `]`:                                 invalid,
+
 			`"content":"` + letters(2000) + `"`:                                           "ok",
 			`"content":"` + letters(2001) + `"`:                                           invalid,
 			`"content":""`:                                                                "400 50006",

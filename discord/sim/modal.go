@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
+	"strings"
 )
 
 // FillModal does what Discord's client does with a modal that the bot has opened, named by its custom_id or its
@@ -27,6 +29,13 @@ func (s *Server) FillModal(user ID, name string, inputs map[string]string) (stri
 	filled := map[string]string{}
 	maps.Copy(filled, inputs)
 	for _, c := range known {
+		if c.Type == componentColor {
+			color, err := c.pickColor(filled[c.CustomID])
+			if err != nil {
+				return "", nil, fmt.Errorf("input %q of modal %q %w", c.CustomID, f.Title, err)
+			}
+			filled[c.CustomID] = color
+		}
 		if c.Type != componentInput {
 			continue
 		}
@@ -43,6 +52,34 @@ func (s *Server) FillModal(user ID, name string, inputs map[string]string) (stri
 		}
 	}
 	return f.CustomID, filled, nil
+}
+
+// pickColor returns the value of a color picker as a decimal number, or "" for none. text is like "#5865F2", or "".
+func (c *componentForm) pickColor(text string) (string, error) {
+	isOptional := c.Required != nil && !*c.Required
+	switch {
+	case text == "" && c.Default != nil:
+		return strconv.Itoa(intIn(c.Default)), nil
+	case text == "" && isOptional:
+		return "", nil
+	}
+	color, err := strconv.ParseUint(strings.TrimPrefix(text, "#"), 16, 24)
+	if err != nil {
+		return "", fmt.Errorf("must be a color such as #5865F2, got %q", text)
+	}
+	return strconv.FormatUint(color, 10), nil
+}
+
+// ColorPickers lists the custom_ids of the color pickers in a modal that the bot has opened, named as for FillModal.
+func (s *Server) ColorPickers(user ID, name string) (ids []string) {
+	if f := s.acts.opened(user, name); f != nil {
+		for _, c := range flatten(f.Components) {
+			if c.Type == componentColor {
+				ids = append(ids, c.CustomID)
+			}
+		}
+	}
+	return ids
 }
 
 // opened returns the newest modal whose custom_id or title is name, or nil. A modal that was opened for this user is

@@ -1,6 +1,8 @@
 package lab
 
 import (
+	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -19,8 +21,10 @@ const (
 
 // Types of Discord's components.
 const (
-	componentRow  = 1
-	componentText = 4
+	componentRow   = 1
+	componentText  = 4
+	componentLabel = 18
+	componentColor = 28
 )
 
 // Click is the use of a button or a menu.
@@ -70,10 +74,17 @@ func (l *Lab) notFound(name string) error {
 	return fmt.Errorf("unknown custom_id %q; %s", name, there)
 }
 
-// Submission returns the interaction of a user who fills in a modal, with a text for each of its inputs.
-func Submission(by sim.Interact, customID string, inputs map[string]string) sim.Interact {
+// Submission returns the interaction of a user who fills in a modal, with a text for each of its inputs. colors
+// names those that are color pickers, whose texts are numbers or empty.
+func Submission(by sim.Interact, customID string, inputs map[string]string, colors ...string) sim.Interact {
 	rows := []any{}
 	for _, id := range slices.Sorted(maps.Keys(inputs)) {
+		if slices.Contains(colors, id) {
+			value := json.RawMessage(cmp.Or(inputs[id], "null"))
+			picker := map[string]any{"type": componentColor, "custom_id": id, "value": value}
+			rows = append(rows, map[string]any{"type": componentLabel, "component": picker})
+			continue
+		}
 		rows = append(rows, map[string]any{"type": componentRow, "components": []any{
 			map[string]any{"type": componentText, "custom_id": id, "value": inputs[id]},
 		}})

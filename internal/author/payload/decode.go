@@ -28,8 +28,8 @@ func (e *UnreadableError) Error() string {
 }
 
 // Decode decodes the d of an event. Parts that disgo can't read are dropped or repaired where that is safe (see
-// repairRoles, repairLists and repairChannel); otherwise the error is an UnreadableError. A panic in disgo counts as a
-// decoding error.
+// repairRoles, repairLists, repairClick and repairChannel); otherwise the error is an UnreadableError. A panic in disgo
+// counts as a decoding error.
 func Decode(event string, d []byte) (gateway.EventData, error) {
 	interaction := event == string(gateway.EventTypeInteractionCreate)
 	if interaction {
@@ -45,7 +45,7 @@ func Decode(event string, d []byte) (gateway.EventData, error) {
 	}
 	d = repairRoles(event, d)
 	if interaction {
-		d = repairChannel(d, reads)
+		d = repairChannel(repairClick(d), reads)
 	}
 	d = repairLists(d, reads)
 	if v, err := decode(event, d); err == nil {

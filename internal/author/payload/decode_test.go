@@ -122,3 +122,20 @@ func FuzzDecode(f *testing.F) {
 		}
 	})
 }
+
+func TestClickOnAComponentOfAnyTypeKeepsItsID(t *testing.T) {
+	t.Parallel()
+	for typ, want := range map[int]discord.ComponentType{3: 3, 26: 2, 99: 2} {
+		// disgo can't read the channel, a forum, so a menu that it knows is repaired too.
+		d := fmt.Sprintf(`{"id":"1","type":3,"channel":{"id":"7","type":15},"message":{"id":"4"},
+			"data":{"component_type":%d,"custom_id":"ban"}}`, typ)
+		v, err := Decode("INTERACTION_CREATE", []byte(d))
+		if err != nil {
+			t.Fatalf("type %d: %v", typ, err)
+		}
+		data := v.(gateway.EventInteractionCreate).Interaction.(discord.ComponentInteraction).Data
+		if data.CustomID() != "ban" || data.Type() != want {
+			t.Errorf("type %d: %#v", typ, data)
+		}
+	}
+}

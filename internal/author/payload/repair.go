@@ -5,6 +5,8 @@ import (
 	"encoding/json"
 	"slices"
 
+	dgo "github.com/disgoorg/disgo/discord"
+
 	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
@@ -55,6 +57,23 @@ func readable(all [][]byte, read func([][]byte) bool) [][]byte {
 	}
 	half := len(all) / 2
 	return slices.Concat(readable(all[:half], read), readable(all[half:], read))
+}
+
+// repairClick turns the use of a component whose type disgo doesn't know, such as an item of an overflow menu, into a
+// click on a button with the same custom_id.
+func repairClick(d []byte) []byte {
+	data := jsonscan.Get(d, "data")
+	typ := jsonscan.Get(data, "component_type")
+	if typ == nil {
+		return d
+	}
+	var probe dgo.ComponentInteraction
+	isKnown := json.Unmarshal(with([]byte("{}"), "data", with([]byte("{}"), "component_type", typ)), &probe) == nil
+	if isKnown {
+		return d
+	}
+	const button = "2"
+	return with(d, "data", with(data, "component_type", []byte(button)))
 }
 
 // repairChannel gives an interaction a channel that disgo can read. disgo accepts only message

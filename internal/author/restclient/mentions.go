@@ -15,8 +15,10 @@ import (
 	dgo "github.com/disgoorg/disgo/discord"
 	disgorest "github.com/disgoorg/disgo/rest"
 	"github.com/disgoorg/snowflake/v2"
+	"github.com/tidwall/gjson"
 
 	"github.com/botnode/botnode/discord/rest"
+	"github.com/botnode/botnode/internal/events/component"
 	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
@@ -123,14 +125,14 @@ func (m *Mentions) inField(object []byte, name string) []byte {
 }
 
 // namesGroup reports whether the text of a message or a component mentions a role, @everyone or @here.
-func namesGroup(object []byte) bool {
-	text := jsonscan.String(jsonscan.Get(object, "content"))
-	found := strings.Contains(text, "@everyone") || strings.Contains(text, "@here") || strings.Contains(text, "<@&")
-	_ = jsonscan.Elements(jsonscan.Get(object, "components"), func(component []byte) bool { // an error means no list
-		found = found || namesGroup(component)
-		return !found
-	})
-	return found
+func namesGroup(message []byte) bool {
+	texts := []string{jsonscan.String(jsonscan.Get(message, "content"))}
+	for _, c := range component.All(gjson.GetBytes(message, "components").Value()) {
+		text, _ := c["content"].(string)
+		texts = append(texts, text)
+	}
+	all := strings.Join(texts, " ")
+	return strings.Contains(all, "@everyone") || strings.Contains(all, "@here") || strings.Contains(all, "<@&")
 }
 
 // withPayload returns a copy of a request whose JSON has been changed by edit. It closes the request's body.

@@ -6,7 +6,10 @@ import (
 	"encoding/json"
 	"slices"
 
+	"github.com/tidwall/gjson"
+
 	"github.com/botnode/botnode/discord/sim"
+	"github.com/botnode/botnode/internal/events/component"
 )
 
 // Content is what a user sees of a message, a modal or the choices of an autocompletion.
@@ -14,7 +17,7 @@ type Content struct {
 	Content     string
 	Flags       int
 	Embeds      []Embed
-	Components  []Component
+	Components  Components
 	Attachments []struct {
 		Filename string
 		Size     int
@@ -71,9 +74,12 @@ func (e *Embed) Texts() []string {
 
 // Types of components (components/reference.mdx).
 const (
-	typeButton = 2
-	typeInput  = 4
-	typeText   = 10
+	typeButton      = 2
+	typeInput       = 4
+	typeText        = 10
+	typeLabel       = 18
+	typeMenuItem    = 26
+	typeColorPicker = 28
 )
 
 // Component is a component of a message or a modal.
@@ -84,29 +90,35 @@ type Component struct {
 	Emoji                            struct{ Name string }
 	Disabled                         bool
 	Options                          []struct{ Value string }
-
-	Components           []Component
-	Accessory, Component *Component
+	Items                            []struct{ Label string } // of a collapsible
 }
 
-// Controls lists the buttons, menus and inputs, at any depth.
+// Controls lists the buttons, menus, items of overflow menus, and inputs.
 func (c *Content) Controls() []Component {
-	return slices.DeleteFunc(flatten(c.Components), func(c Component) bool { return !c.control() })
+	return slices.DeleteFunc(slices.Clone(c.Components), func(c Component) bool { return !c.control() })
 }
 
-func (c *Component) control() bool { return c.CustomID != "" || c.Type == typeButton }
+func (c *Component) control() bool { return c.CustomID != "" || c.isButton() }
 
-func flatten(list []Component) (all []Component) {
-	for _, c := range list {
-		all = append(append(all, c), flatten(c.Components)...)
-		if c.Accessory != nil {
-			all = append(all, *c.Accessory)
-		}
-		if c.Component != nil { // c is the label of an input
-			inner := *c.Component
-			inner.Label = c.Label
-			all = append(all, inner)
+// isButton reports whether a component is used by a click alone.
+func (c *Component) isButton() bool { return c.Type == typeButton || c.Type == typeMenuItem }
+
+// Components are all components of a message or a modal, each followed by those inside it.
+type Components []Component
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (all *Components) UnmarshalJSON(nested []byte) error {
+	flat, err := json.Marshal(component.All(gjson.ParseBytes(nested).Value()))
+	if err != nil {
+		return err
+	}
+	var list []Component
+	err = json.Unmarshal(flat, &list)
+	for i := 1; i < len(list); i++ {
+		if list[i-1].Type == typeLabel {
+			list[i].Label = list[i-1].Label
 		}
 	}
-	return all
+	*all = list
+	return err
 }

@@ -52,11 +52,13 @@ func (c *Content) lines() (lines []string) {
 	for _, a := range c.Attachments {
 		lines = append(lines, fmt.Sprintf("file %s (%d B)", a.Filename, a.Size))
 	}
-	for _, component := range flatten(c.Components) {
+	for _, component := range c.Components {
 		if component.Type == typeText {
 			lines = append(lines, component.Content)
 		} else if component.control() {
 			lines = append(lines, component.line())
+		} else if headings := component.headings(); len(headings) > 0 {
+			lines = append(lines, "> "+strings.Join(headings, " > "))
 		}
 	}
 	return lines
@@ -79,16 +81,27 @@ func (c *Content) Texts() []string {
 	for _, e := range c.Embeds {
 		texts = append(texts, e.Texts()...)
 	}
-	for _, component := range flatten(c.Components) {
+	for _, component := range c.Components {
 		texts = append(texts, component.Content, component.Label, component.Placeholder)
+		texts = append(texts, component.headings()...)
 	}
 	return texts
+}
+
+// headings lists the labels of a collapsible's items.
+func (c *Component) headings() (labels []string) {
+	for _, item := range c.Items {
+		if item.Label != "" { // the items of a gallery have none
+			labels = append(labels, item.Label)
+		}
+	}
+	return labels
 }
 
 // line formats a button or a menu, together with the command that uses it at the prompt of `botnode dev`.
 func (c *Component) line() string {
 	label := cmp.Or(c.Label, c.Emoji.Name)
-	if c.Type != typeButton {
+	if !c.isButton() {
 		label = c.Placeholder + " ..."
 	}
 	switch {
@@ -96,7 +109,7 @@ func (c *Component) line() string {
 		return fmt.Sprintf("[%s] disabled", label)
 	case c.CustomID == "":
 		return fmt.Sprintf("[%s] %s", label, c.URL)
-	case c.Type == typeButton:
+	case c.isButton():
 		return fmt.Sprintf("[%s] :click %s", label, c.CustomID)
 	}
 	var values []string
@@ -110,7 +123,7 @@ func (c *Component) line() string {
 func (c *Content) modal() string {
 	words := []string{c.Title + "\n:submit", c.CustomID}
 	for _, input := range c.Controls() {
-		if input.Type == typeInput {
+		if input.Type == typeInput || input.Type == typeColorPicker {
 			words = append(words, fmt.Sprintf("%s=%q", input.CustomID, input.Label))
 		}
 	}

@@ -44,7 +44,8 @@ const (
 
 func click(id, label string) string {
 	return fmt.Sprintf(`{"id":"5","type":3,"data":{"custom_id":%q},"message":{"id":"6","components":[`+
-		`{"components":[{"custom_id":"other","label":"Other"}]},{"accessory":{"custom_id":%[1]q,"label":%q}}]}}`,
+		`{"components":[{"type":2,"custom_id":"other","label":"Other"}]},`+
+		`{"accessory":{"type":2,"custom_id":%[1]q,"label":%q}}]}}`,
 		id, label)
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/tidwall/gjson"
 
 	"github.com/botnode/botnode/discord"
+	"github.com/botnode/botnode/internal/events/component"
 	"github.com/botnode/botnode/internal/events/jsonscan"
 	"github.com/botnode/botnode/internal/events/origin"
 )
@@ -56,7 +57,7 @@ func Parse(raw []byte) Interaction {
 	}
 	name := in.Name
 	if in.Kind != origin.Command { // discord.py's ids are random, so only the label tells two buttons apart
-		name = variable.ReplaceAllLiteralString(name+" "+label(gjson.ParseBytes(message), name), "0")
+		name = variable.ReplaceAllLiteralString(name+" "+label(message, name), "0")
 	}
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(string(in.Kind) + " " + name)) // a hash's Write never fails
@@ -64,15 +65,15 @@ func Parse(raw []byte) Interaction {
 	return in
 }
 
-// label returns the text that users see on the component with a custom id. It searches parent and all components
-// inside, and returns "" if none has that id.
-func label(parent gjson.Result, customID string) string {
-	if parent.Get("custom_id").Str == customID {
-		return parent.Get("label").Str + parent.Get("emoji.name").Str + parent.Get("placeholder").Str
-	}
-	for _, child := range append(parent.Get("components").Array(), parent.Get("accessory").Array()...) {
-		if found := label(child, customID); found != "" {
-			return found
+// label returns the text that users see on the component with a custom id, or "" if a message has none with that id.
+func label(message []byte, customID string) string {
+	for _, c := range component.All(gjson.GetBytes(message, "components").Value()) {
+		if c["custom_id"] == customID {
+			emoji, _ := c["emoji"].(map[string]any)
+			text, _ := c["label"].(string)
+			emojiName, _ := emoji["name"].(string)
+			placeholder, _ := c["placeholder"].(string)
+			return text + emojiName + placeholder
 		}
 	}
 	return ""
