@@ -83,14 +83,14 @@ func (c *conn) handleCommand(f frame) {
 	bot := c.sess.client.Bot
 	switch f.op {
 	case discord.OpPresenceUpdate:
-		f.d = activitiesOf(f.d)
-		if discord.CheckPresence(f.d) != nil {
+		presence, err := readPresence(f.d)
+		if err != nil {
 			c.end(c.refusePayload(discord.CloseDecodeError,
 				"invalid presence: expected a status and a list of activities"))
 			return
 		}
 		pair := []int64{int64(c.sess.shard), int64(c.sess.shards)}
-		c.updatePresence(func(ctx context.Context) { c.setPresence(ctx, bot, pair, f.d) })
+		c.updatePresence(func(ctx context.Context) { c.setPresence(ctx, bot, pair, presence) })
 	case discord.OpRequestGuildMembers:
 		c.requestMembers(f.d)
 	default:

@@ -63,7 +63,7 @@ func TestPresence(t *testing.T) {
 		wait.Until(t, "of all", func() bool { of, _ := shown(); return of == [2]string{p("c"), p("c")} })
 		_, before := shown()
 		all.send(discord.OpPresenceUpdate, p("c"))
-		all.send(discord.OpPresenceUpdate, p("d"))
+		all.send(discord.OpPresenceUpdate, `{"since":{},"status":"idle","activities":[null,{"name":"d","type":0}]}`)
 		wait.Until(t, "the next", func() bool { of, _ := shown(); return strings.Contains(of[0], `"d"`) })
 		if _, rev := shown(); rev != before+1 {
 			t.Errorf("what was shown already was set again: %d changes", rev-before)
@@ -165,15 +165,20 @@ func TestWorkersPayloadsWaitForTheShardsRateLimit(t *testing.T) {
 }
 
 // A library's activity is shown, whatever its form.
-func TestPresenceOfIdentify(t *testing.T) {
+func TestPresencesOfOtherLibraries(t *testing.T) {
 	t.Parallel()
 	const activity = `{"name":"a","type":0}`
 	for in, want := range map[string]string{
 		`{"status":null,"game":` + activity + `,"since":0,"afk":false}`: `{"since":0,"activities":[` + activity + `],"status":"online","afk":false}`,
 		`{"status":"idle","game":null,"since":0,"afk":false}`:           `{"since":0,"activities":[],"status":"idle","afk":false}`,
 		`{"status":"dnd","activities":[` + activity + `]}`:              `{"since":null,"activities":[` + activity + `],"status":"dnd","afk":false}`,
+
+		// serenity, and Discord.Net without a game and with one.
+		`{"status":"idle","since":{"secs_since_epoch":1,"nanos_since_epoch":2},"activities":[` + activity + `]}`: `{"since":null,"activities":[` + activity + `],"status":"idle","afk":false}`,
+		`{"status":"dnd","since":1700000000000,"afk":true,"activities":[null]}`:                                  `{"since":1700000000000,"activities":[],"status":"dnd","afk":true}`,
+		`{"status":"dnd","since":0.0,"afk":null,"activities":[{"type":0},` + activity + `]}`:                     `{"since":0,"activities":[` + activity + `],"status":"dnd","afk":false}`,
 	} {
-		got, err := discord.CompletePresence(firstPresence([]byte(in)))
+		got, err := readPresence([]byte(in))
 		if err != nil || string(got) != want {
 			t.Errorf("%s: %s, %v; want %s", in, got, err, want)
 		}

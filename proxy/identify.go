@@ -181,8 +181,8 @@ func (c *conn) open(ctx context.Context, sess *session, p *identifyData) func() 
 	b.deadline = time.Now().Add(c.s.o.times.begin)
 	return func() {
 		c.start(sess, b, sending)
-		if len(p.Presence) > 0 && !jsonscan.IsNull(p.Presence) {
-			presence := firstPresence(p.Presence)
+		// A bad presence isn't worth ending the session.
+		if presence, err := readPresence(p.Presence); err == nil && !jsonscan.IsNull(p.Presence) {
 			c.updatePresence(func(ctx context.Context) { c.setPresence(ctx, sess.client.Bot, p.Shard, presence) })
 		}
 	}

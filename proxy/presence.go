@@ -2,7 +2,10 @@ package proxy
 
 import (
 	"bytes"
+	"cmp"
 	"context"
+	"encoding/json"
+	"fmt"
 	"slices"
 
 	"go.uber.org/zap"
@@ -12,22 +15,36 @@ import (
 	"github.com/botnode/botnode/internal/events/jsonscan"
 )
 
-// activitiesOf moves a presence's legacy field `game` (one activity, or null), which some libraries still
-// send, into `activities`.
-func activitiesOf(raw []byte) []byte {
-	game := jsonscan.Get(raw, "game")
-	if len(game) == 0 || game[0] != '{' || jsonscan.Get(raw, "activities") != nil {
-		return raw
+// readPresence returns a client's presence in the form that Discord documents. Discord takes more than that, and
+// libraries rely on it: serenity sends an object as since, Discord.Net has null among the activities, and others have
+// the legacy field game, or no status.
+func readPresence(raw []byte) ([]byte, error) {
+	var sent struct {
+		Since      any
+		Game       json.RawMessage
+		Activities []json.RawMessage
+		Status     string
+		AFK        any
 	}
-	return jsonscan.Merge(nil, raw, slices.Concat([]byte(`{"activities":[`), game, []byte("]}")), nil)
-}
-
-// firstPresence is activitiesOf for the presence in an IDENTIFY, where a missing status means online.
-func firstPresence(raw []byte) []byte {
-	if status := jsonscan.Get(raw, "status"); status == nil || jsonscan.IsNull(status) {
-		raw = jsonscan.Merge(nil, raw, []byte(`{"status":"online"}`), nil)
+	if err := json.Unmarshal(raw, &sent); err != nil {
+		return nil, fmt.Errorf("invalid presence: %w", err)
 	}
-	return activitiesOf(raw)
+	if sent.Activities == nil {
+		sent.Activities = []json.RawMessage{sent.Game}
+	}
+	lacksName := func(activity json.RawMessage) bool {
+		return !bytes.HasPrefix(jsonscan.Get(activity, "name"), []byte(`"`))
+	}
+	documented := map[string]any{
+		"activities": slices.DeleteFunc(sent.Activities, lacksName),
+		"status":     cmp.Or(sent.Status, "online"),
+		"afk":        sent.AFK == true,
+	}
+	if since, isNumber := sent.Since.(float64); isNumber {
+		documented["since"] = int64(since)
+	}
+	encoded, _ := json.Marshal(documented) // can't fail: all of it was decoded from JSON
+	return discord.CompletePresence(encoded)
 }
 
 // presenceTries bounds the tries of setPresence when concurrent changes conflict.
@@ -36,10 +53,6 @@ const presenceTries = 20
 // setPresence commits a client's presence. pair is the client's [shard, number of shards]. If the bot has the same
 // number of shards, the presence is set for the bot's shard with that index, and otherwise for all its shards.
 func (c *conn) setPresence(ctx context.Context, bot string, pair []int64, raw []byte) {
-	raw, err := discord.CompletePresence(raw)
-	if err != nil {
-		return // a bad presence in IDENTIFY isn't worth ending the session
-	}
 	for range presenceTries {
 		same := false
 		res, err := c.proposeUnless(ctx, &same, func(st *fsm.State) fsm.Command {
