@@ -72,6 +72,7 @@ func (in *Installer) newInstall(j *job) *install {
 		worker: in.o.Worker, progress: &j.progress,
 	}
 	x.worker.Environment = in.o.Worker.Environment.With(in.variables())
+	x.worker.Environment = x.worker.Environment.With(showingSkips)
 	if len(r.Command) > 0 {
 		x.worker.Command = r.Command
 	}

@@ -37,7 +37,7 @@ func TestNpmSkipsNoScriptUnnoticed(t *testing.T) {
 	archive, err := exec.CommandContext(t.Context(), "tar", "-czf", "-", "-C", b.home, "package").Output()
 	b.must(err)
 	const dependencies = `"dependencies": {"a": "file:a.tgz"}`
-	project := files{"a.tgz": string(archive), "package.json": "{" + dependencies + "}"}
+	project := files{"a.tgz": string(archive), ".npmrc": "loglevel=error", "package.json": "{" + dependencies + "}"}
 
 	number := b.send(project, plain)
 	var got fsm.Install

@@ -12,6 +12,10 @@ import (
 //
 // Bun isn't among these: each of its versions skips scripts, so the owner's computer has skipped them too.
 
+// showingSkips are the variables that make npm print its notice, which is a warning, whatever an .npmrc says. They
+// replace the bot's own, in either case of letters. notice is npm's default.
+var showingSkips = []string{"npm_config_loglevel=notice", "NPM_CONFIG_LOGLEVEL=notice"}
+
 // skipNotice is what a package manager prints when it has skipped scripts.
 type skipNotice struct {
 	pattern *regexp.Regexp

@@ -26,7 +26,11 @@ func TestAnInstallThatSkipsScriptsFails(t *testing.T) {
 		"npm 11":    {tool: "npm", prints: npm11, files: js(manifest)},
 		"npm 12":    {tool: "npm", prints: npm12, files: js(manifest), cure: `"allowScripts" in package.json`},
 		"--install": {tool: "npm", prints: npm12, files: js(manifest), install: "npm ci", cure: "allowScripts"},
-		"pnpm 10":   {tool: "pnpm", prints: pnpm10, files: js(manifest, "pnpm-lock.yaml"), cure: "approve-builds"},
+		"a quiet npm 12": { // as npm, it obeys the variable before the file
+			tool: "npm", then: `[ "${npm_config_loglevel:-error}" = error ] || echo '` + npm12 + `'`,
+			files: files{"package.json": manifest, ".npmrc": "loglevel=error"}, cure: "allowScripts",
+		},
+		"pnpm 10": {tool: "pnpm", prints: pnpm10, files: js(manifest, "pnpm-lock.yaml"), cure: "approve-builds"},
 		"pnpm 12": {
 			tool: "pnpm", prints: pnpm12, then: "exit 1", files: js(manifest, "pnpm-lock.yaml"), cure: "approve-builds",
 		},
