@@ -153,6 +153,7 @@ func TestMistakesInCommandsPanic(t *testing.T) {
 		"/a has no handler function": func(b *Bot) { Slash[name](b, "a", "x", nil) },
 		"needs a name":               func(b *Bot) { Slash(b.Group("a", "x"), "", "x", none) },
 		"must be lower case":         func(b *Bot) { Slash(b.Group("a", "x"), "B", "x", none) },
+		"letters, digits, - or _":    func(b *Bot) { Slash(b, "what's", "x", none) },
 		"/a b: field n":              func(b *Bot) { Slash(b.Group("a", "x"), "b", "x", nothing[struct{ n int }]) },
 		"duplicate command name":     func(b *Bot) { Slash(b, "a", "x", none); Slash(b.Group("a", "x"), "b", "x", none) },
 		`two options named "b"`: func(b *Bot) {

@@ -22,7 +22,7 @@ const (
 )
 
 // commandName matches the valid names of slash commands and options ("Application Command Naming").
-var commandName = regexp.MustCompile(`^[-_'\p{L}\p{N}\p{Devanagari}\p{Thai}]{1,32}$`)
+var commandName = regexp.MustCompile(`^[-_\p{L}\p{N}\p{Devanagari}\p{Thai}]{1,32}$`)
 
 // commandForm is a command as a bot defines it.
 type commandForm struct {

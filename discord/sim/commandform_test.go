@@ -41,7 +41,7 @@ func TestCommandsAreAsDiscordTakesThem(t *testing.T) {
 			say     string // the path of the problem and its code; "" for none
 		}{
 			"plain":         {named("ping", nil), ""},
-			"other scripts": {named("ठीक-ไทย_漢字'1", nil), ""},
+			"other scripts": {named("ठीक-ไทย_漢字ʼ1", nil), ""},
 			"32 letters":    {named(strings.Repeat("é", 32), m{"description": long}), ""},
 			"33 letters": {named(strings.Repeat("e", 33), nil),
 				`{"name":{"_errors":[{"code":"APPLICATION_COMMAND_INVALID_NAME"`},

@@ -33,7 +33,7 @@ var maxCommands = map[dgo.ApplicationCommandType]int{
 }
 
 // commandName matches the names that Discord accepts for slash commands and options. Lower case is checked separately.
-var commandName = regexp.MustCompile(`^[-_'\p{L}\p{N}\p{Devanagari}\p{Thai}]{1,32}$`)
+var commandName = regexp.MustCompile(`^[-_\p{L}\p{N}\p{Devanagari}\p{Thai}]{1,32}$`)
 
 // Check returns an error if a command lacks its function, or if Discord would reject it in addition to the commands
 // that are defined already. One invalid command would fail the registration of all commands.
