@@ -28,9 +28,12 @@ var effects = map[string]effect{
 	"GUILD_ROLE_UPDATE":     {true, (*applier).roleUpdate},
 	"GUILD_ROLE_DELETE":     {true, (*applier).roleDelete},
 
-	"CHANNEL_CREATE":                  {true, func(c *applier, e *event) { c.channelWrite(e, replace) }},
-	"CHANNEL_UPDATE":                  {true, (*applier).channelUpdate},
-	"CHANNEL_DELETE":                  {true, (*applier).channelDelete},
+	"CHANNEL_CREATE": {true, func(c *applier, e *event) { c.channelWrite(e, replace) }},
+	"CHANNEL_UPDATE": {true, (*applier).channelUpdate},
+	"CHANNEL_DELETE": {true, func(c *applier, e *event) {
+		c.channelDelete(e)
+		c.dropScheduledEventsIn(e.guild, e.id)
+	}},
 	"CHANNEL_PINS_UPDATE":             {true, (*applier).channelPins},
 	"CHANNEL_INFO":                    {true, (*applier).channelInfo},
 	"VOICE_CHANNEL_STATUS_UPDATE":     {true, func(c *applier, e *event) { c.ownID(Channels, e, amend) }},

@@ -18,6 +18,19 @@ func hasEnded(status []byte) bool {
 	return n == completed || n == canceled
 }
 
+// dropScheduledEventsIn drops the scheduled events of a channel that has been deleted.
+func (c *applier) dropScheduledEventsIn(guild, channel uint64) {
+	if !c.effects.Implied || !c.effects.Venues {
+		return
+	}
+	for _, id := range c.tables[ScheduledEvents].recs.ids(guild) {
+		r, _ := c.tables[ScheduledEvents].recs.get(key{guild, id})
+		if jsonscan.ID(jsonscan.Get(r.json(), "channel_id")) == channel {
+			c.drop(ScheduledEvents, key{guild, id})
+		}
+	}
+}
+
 // countThreadMessage counts a new message, if its channel is a thread.
 func (c *applier) countThreadMessage(e *event) {
 	thread := key{e.guild, e.channel}

@@ -103,6 +103,18 @@ func TestScheduledEventThatIsOverIsDropped(t *testing.T) {
 	}
 }
 
+func TestScheduledEventGoesWithItsChannel(t *testing.T) {
+	create := testEvent{"GUILD_SCHEDULED_EVENT_CREATE", `{"guild_id":"100","id":"802","status":1,"channel_id":"202"}`}
+	deletion := testEvent{"CHANNEL_DELETE", `{"guild_id":"100","id":"202","type":2}`}
+	for effects, want := range map[Effects]string{{Implied: true}: "[801 802]", NewestEffects(): "[801]"} {
+		c := cacheOfThreads(everything(), effects, create, deletion)
+		check(t, c)
+		if got := fmt.Sprint(c.tables[ScheduledEvents].recs.ids(100)); got != want {
+			t.Errorf("with %+v the scheduled events are %s, want %s", effects, got, want)
+		}
+	}
+}
+
 // The result of Before is part of the replicated state, so under older rules its bytes have to stay as they were.
 func TestWholeBefore(t *testing.T) {
 	for _, x := range []struct{ event, d, old, now string }{

@@ -21,11 +21,13 @@ type Effects struct {
 	// WholeBefore means that Before returns objects with their guild_id, a channel with the threads that its update
 	// may hide, and also lists of emojis and stickers.
 	WholeBefore bool
+	// Venues means that a channel's deletion also removes the scheduled events that were to take place in it.
+	Venues bool
 }
 
 // NewestEffects returns all effects.
 func NewestEffects() Effects {
-	return Effects{Threads: true, Bans: true, Obfuscation: true, Implied: true, WholeBefore: true}
+	return Effects{Threads: true, Bans: true, Obfuscation: true, Implied: true, WholeBefore: true, Venues: true}
 }
 
 // Follow sets the effects of the events to come.

@@ -194,7 +194,7 @@ func (s *State) cacheEffects(sh *Shard) cache.Effects {
 	return cache.Effects{
 		Threads: s.hasRules(rulesThreads), Bans: s.hasRules(rulesBans) && !told,
 		Obfuscation: s.hasRules(rulesObfuscation), Implied: s.hasRules(rulesImplied),
-		WholeBefore: s.hasRules(rulesWholeBefore),
+		WholeBefore: s.hasRules(rulesWholeBefore), Venues: s.hasRules(rulesVenues),
 	}
 }
 

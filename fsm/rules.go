@@ -153,6 +153,8 @@ const (
 	rulesWholeBefore = 12 // an entry's old object has its guild's id, and the old emojis and stickers are kept too
 	rulesRepair      = 12 // a successor's guilds repair the cache, and the numbers of members are renewed
 
+	rulesVenues = 13 // the cache drops a deleted channel's scheduled events
+
 	rulesLoading = 13 // a worker's copy that is still loading may be active, and its start isn't over yet
 
 	rulesDrainsOn = 13 // a worker's copy that a signal stops, and that has no successor, runs new events until it ends

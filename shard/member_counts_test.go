@@ -40,7 +40,7 @@ func TestMemberCountsAreRenewedWithinADay(t *testing.T) {
 		simtest.Sub(t, intents.String(), func(t *testing.T) {
 			requests := 0
 			// Discord lists one guild on each page, and fails at first.
-			page := func(_ context.Context, after discord.Snowflake) ([]fsm.MemberCount, discord.Snowflake, error) {
+			page := func(_ context.Context, _ int, after discord.Snowflake) ([]fsm.MemberCount, discord.Snowflake, error) {
 				if requests++; requests == 1 {
 					return nil, 0, errors.New("an outage")
 				}
@@ -50,7 +50,7 @@ func TestMemberCountsAreRenewedWithinADay(t *testing.T) {
 			bot := &BotOptions{Name: "default", MemberCounts: page}
 			m, p := newTestManager(t, bot)
 			connectWithGuilds(p, intents, `{"id":"1","member_count":1}`, `{"id":"2","member_count":1}`)
-			day := time.AfterFunc(24*time.Hour+2*countCheckInterval, m.stop)
+			day := time.AfterFunc(24*time.Hour+3*countPause, m.stop)
 			defer day.Stop()
 			m.keepMemberCounts(bot)
 			m.Stop()
@@ -62,6 +62,28 @@ func TestMemberCountsAreRenewedWithinADay(t *testing.T) {
 			})
 			if got += fmt.Sprintf("after %d requests", requests); got != want {
 				t.Errorf("got %s, want %s", got, want)
+			}
+		})
+	}
+}
+
+func TestGuildsOfTheLargestBotsAreCountedInParts(t *testing.T) {
+	for concurrency, want := range map[int]string{1: "[-1]", 3: "[0 1 2]"} {
+		simtest.Sub(t, want, func(t *testing.T) {
+			var parts []int
+			bot := &BotOptions{Name: "default"}
+			bot.MemberCounts = func(
+				_ context.Context, part int, _ discord.Snowflake,
+			) ([]fsm.MemberCount, discord.Snowflake, error) {
+				parts = append(parts, part)
+				return nil, 0, nil
+			}
+			m, p := newTestManager(t, bot)
+			defer m.Stop()
+			connectWithGuilds(p, discord.IntentsDefault)
+			p.do(&fsm.Budget{Bot: "default", Budget: fsm.IdentifyBudget{Limit: 1, MaxConcurrency: concurrency}})
+			if err := m.countMembers(bot); err != nil || fmt.Sprint(parts) != want {
+				t.Errorf("the parts %v were counted: %v", parts, err)
 			}
 		})
 	}

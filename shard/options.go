@@ -83,8 +83,9 @@ type BotOptions struct {
 	Denied func(ctx context.Context) (discord.Intents, error)
 	// MemberCounts, if set, asks Discord for the numbers of members of some guilds whose ids are above after. next is
 	// the value of after for the following page, or 0 if there is none.
+	// part is the shard parameter of the request, or AllGuilds.
 	MemberCounts func(
-		ctx context.Context, after discord.Snowflake,
+		ctx context.Context, part int, after discord.Snowflake,
 	) (page []fsm.MemberCount, next discord.Snowflake, err error)
 	// UserAgent is sent when a gateway connection is opened.
 	UserAgent string

@@ -73,9 +73,15 @@ func listOwnGuilds(c *call) reply {
 	defer w.mu.Unlock()
 	after := ParseID(c.r.URL.Query().Get("after"))
 	before := ParseID(c.r.URL.Query().Get("before"))
+	part, err := strconv.Atoi(c.r.URL.Query().Get("shard"))
+	hasPart := err == nil
+	if isLargeBot := c.srv.opts.ShardMultiple > 1; isLargeBot && !hasPart {
+		return invalidForm("shard", "BASE_TYPE_REQUIRED", "This field is required")
+	}
 	ids := slices.DeleteFunc(slices.Sorted(maps.Keys(w.byID)), func(id ID) bool {
 		tooLate := before != 0 && id >= before
-		return id <= after || tooLate
+		isInOtherPart := hasPart && int(id>>22)%c.srv.opts.MaxConcurrency != part
+		return id <= after || tooLate || isInOtherPart
 	})
 	n := min(len(ids), c.limit(200, 200))
 	if pagesBackwards := before != 0 && after == 0; pagesBackwards {

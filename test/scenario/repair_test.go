@@ -205,3 +205,24 @@ func (c *cluster) hasPresences(guild sim.ID) {
 		c.T.Errorf("%d of %d presences are cached", len(presences), len(truth.Presences))
 	}
 }
+
+func TestRestartedWorkerHasTheNumberOfMembersWithoutTheirIntent(t *testing.T) {
+	t.Parallel()
+	simtest.Run(t, func(t *testing.T) {
+		var newest atomic.Pointer[testworker.Process]
+		c := clusterWithWorker(t, func(p *testworker.Process) {
+			newest.Store(p)
+			time.Sleep(time.Second / 2) // as a library takes to load
+			p.Serve(discord.IntentsDefault, func(*testworker.Event) error { return nil })
+		}, nil)
+		id := c.Sim.GuildIDs()[0]
+		c.idleFor(6 * time.Minute)
+		_, err := c.Sim.Join(id)
+		c.Must(err)
+		c.OK("joe", "restart", "--now")
+		truth, _ := c.Sim.Truth(id)
+		if cached, _ := newest.Load().Cache.Guild(discord.Snowflake(id)); cached.MemberCount != truth.MemberCount {
+			t.Errorf("the worker counts %d of %d members", cached.MemberCount, truth.MemberCount)
+		}
+	})
+}

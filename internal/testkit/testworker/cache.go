@@ -19,6 +19,8 @@ type Cache struct {
 type CachedGuild struct {
 	Roles    map[discord.Snowflake][]discord.Snowflake // by member
 	Channels map[discord.Snowflake]CachedChannel
+	// MemberCount is as the guild has come.
+	MemberCount int
 }
 
 // CachedChannel has the fields of a channel that are cached.
@@ -40,7 +42,7 @@ func (c *Cache) Guild(id discord.Snowflake) (CachedGuild, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	g, isCached := c.guilds[id]
-	return CachedGuild{maps.Clone(g.Roles), maps.Clone(g.Channels)}, isCached
+	return CachedGuild{maps.Clone(g.Roles), maps.Clone(g.Channels), g.MemberCount}, isCached
 }
 
 // Roles returns a member's roles.
@@ -86,9 +88,10 @@ func (c *Cache) addGuild(data json.RawMessage) {
 		ID       discord.Snowflake
 		Members  []member
 		Channels []CachedChannel
+		Count    int `json:"member_count"`
 	}
 	_ = json.Unmarshal(data, &e) // the node has encoded it
-	g := CachedGuild{map[discord.Snowflake][]discord.Snowflake{}, map[discord.Snowflake]CachedChannel{}}
+	g := CachedGuild{map[discord.Snowflake][]discord.Snowflake{}, map[discord.Snowflake]CachedChannel{}, e.Count}
 	for _, m := range e.Members {
 		g.Roles[m.User.ID] = m.Roles
 	}
