@@ -257,6 +257,8 @@ type WorkerUsage struct {
 	StartMemoryBytes uint64 `json:"start_memory_bytes,omitempty"`
 	// Blocked is set while the program's event loop hasn't answered for ten seconds.
 	Blocked bool `json:"blocked,omitempty"`
+	// AddonMisfit says, for people, what is lost because botnode's add-on doesn't fit the program's library, or is "".
+	AddonMisfit string `json:"addon_misfit,omitempty"`
 	// EventsWaitFor says, for people, why the process gets no further event now, or is "".
 	EventsWaitFor string `json:"events_wait_for,omitempty"`
 	// RerunWaitingMS is the age of the oldest event that an earlier copy has left unfinished, and that waits for this

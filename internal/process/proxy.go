@@ -69,7 +69,7 @@ func (p *Process) workerUsage() status.CopyUsage {
 			UptimeS: int64(u.Age.Seconds()), Processes: u.Processes,
 			MemoryBytes: u.MemoryBytes, CPUPercent: u.CPUPercent, EventsWaitFor: u.EventsWaitFor,
 			RerunWaitingMS: u.RerunWaiting.Milliseconds(), ShardsTold: u.ShardsTold,
-			StartMemoryBytes: u.StartMemory, Blocked: u.Blocked,
+			StartMemoryBytes: u.StartMemory, Blocked: u.Blocked, AddonMisfit: u.AddonMisfit,
 		}
 	}
 	return all

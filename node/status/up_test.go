@@ -2,6 +2,7 @@ package status
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/botnode/botnode/admin/api"
@@ -81,6 +82,18 @@ func TestRestartsInARowAreAProblemUntilTheBotStaysBelowTheLimit(t *testing.T) {
 		isLow := func(p api.Problem) bool { return p.Code == "worker_memory_limit_low" }
 		if slices.ContainsFunc(problems, isLow) != tc.want {
 			t.Errorf("%+v: %+v", tc, problems)
+		}
+	}
+}
+
+func TestAddonThatDoesNotFitIsAProblem(t *testing.T) {
+	for misfit, want := range map[string]bool{"": false, "discord.js 15 lacks X, so there is no standby": true} {
+		st := servingStatus()
+		st.Bots[0].Worker.Copies[0].Usage.AddonMisfit = misfit
+		problems, _ := Problems(Facts{Status: st})
+		saysIt := func(p api.Problem) bool { return p.Code == "worker_addon_misfit" && strings.Contains(p.Message, misfit) }
+		if slices.ContainsFunc(problems, saysIt) != want {
+			t.Errorf("%q: %+v", misfit, problems)
 		}
 	}
 }

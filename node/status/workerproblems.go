@@ -58,6 +58,7 @@ func (f *finder) worker(b *api.Bot) {
 	}
 	f.workerHome(w)
 	f.memoryLimit(w)
+	f.addonMisfit(w)
 	f.stateFiles(w)
 	f.differentCode(w)
 	f.secondProcess(w)
@@ -66,6 +67,18 @@ func (f *finder) worker(b *api.Bot) {
 	if lacks != 0 && w.Node != "" {
 		f.add("missing_intents", "run `botnode worker restart` to add the intents back",
 			"the worker of bot %s asks for the intents %v, which were removed from the configuration", b.Name, lacks)
+	}
+}
+
+// addonMisfit reports a worker that has fewer guarantees than its library usually gets.
+func (f *finder) addonMisfit(w *api.Worker) {
+	for _, usage := range activeUsages(w) {
+		if usage.AddonMisfit != "" {
+			f.add("worker_addon_misfit",
+				"use the latest discord.js 14 or discord.py 2, outside of any bundle, or upgrade botnode",
+				"botnode's add-on doesn't fit the library of bot %s: %s", w.Bot, usage.AddonMisfit)
+			return
+		}
 	}
 }
 

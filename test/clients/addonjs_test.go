@@ -3,6 +3,7 @@
 package clients
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
@@ -18,6 +19,15 @@ func TestDiscordjsAddon(t *testing.T) {
 	}
 	// By default, two cores would run one file at a time.
 	cmd := exec.CommandContext(t.Context(), "node", append([]string{"--test", "--test-concurrency=2"}, files...)...)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+}
+
+func TestDiscordjsAddonWithUndici8(t *testing.T) {
+	t.Parallel()
+	cmd := exec.CommandContext(t.Context(), "node", "--test", "discordjs/addon/requests.test.js")
+	cmd.Env = append(os.Environ(), "ADDON_MODULES="+modules(t, "undici8"))
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

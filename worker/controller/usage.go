@@ -24,6 +24,8 @@ type Usage struct {
 	Blocked     bool
 	// Unanswered is the result of protocol.WorkerCopy.UnansweredDeferrals.
 	Unanswered []protocol.UnansweredDeferral
+	// AddonMisfit is the result of protocol.WorkerCopy.AddonMisfit.
+	AddonMisfit string
 }
 
 // NoteShardsTold records the answer to a client's Get Gateway Bot, if the client is a worker's copy.
@@ -56,6 +58,7 @@ func (h *Host) Usage() map[uint64]Usage {
 			all[id] = Usage{
 				c.usage, time.Since(c.addedAt), c.worker.EventsWaitFor(), c.rerunWaiting(), c.shardsTold,
 				c.worker.StartMemory(), c.worker.IsBlocked(), c.worker.UnansweredDeferrals(h.o.Backend.Wall()),
+				c.worker.AddonMisfit(),
 			}
 		}
 	}

@@ -231,6 +231,8 @@ type Message struct {
 	// Lacks, in an add-on's hello, names a hook that the add-on needs and hasn't found in the library. The add-on then
 	// only points the library at the node, and reports nothing about events.
 	Lacks string `json:"lacks,omitempty"`
+	// Limits, in an add-on's hello, are the lesser hooks that the library lacks, each as "NAME, so WHAT IS LOST".
+	Limits []string `json:"limits,omitempty"`
 	// Confirms, in an add-on's hello, means that the add-on can send OpBegan and OpQuit. Both add-ons set it, and a
 	// node of version 0.5 relies on that.
 	Confirms bool `json:"confirms,omitempty"`

@@ -2,6 +2,7 @@ package protocol
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/botnode/botnode/worker/link"
@@ -24,6 +25,8 @@ type addons struct {
 	tracking tracking
 	// haveAllHooks means that the add-on which connected last found all that it needs in the library.
 	haveAllHooks bool
+	// misfit is the result of WorkerCopy.AddonMisfit.
+	misfit string
 	// knowBeginsAndLogouts means that the add-on which connected last is new enough to report when an event's listeners
 	// begin (link.OpBegan), and when the program logs out (link.OpQuit).
 	knowBeginsAndLogouts bool
@@ -66,6 +69,21 @@ func (a *addons) add(conn Conn, hello link.Message) {
 	a.links = append(a.links, &addonLink{conn: conn, process: hello.Process, tellsTimers: hello.TellsTimers})
 	a.haveAllHooks = hello.Lacks == ""
 	a.knowBeginsAndLogouts = hello.Confirms
+	a.misfit = describeMisfit(hello)
+}
+
+// AddonMisfit says what the copy loses because its library lacks something that the add-on relies on, or returns "".
+func (c *WorkerCopy) AddonMisfit() string { return c.addons.misfit }
+
+func describeMisfit(hello link.Message) string {
+	switch {
+	case hello.Lacks != "":
+		return hello.Library + " lacks " + hello.Lacks + ", so a crash or a restart loses the events in progress, " +
+			"caught errors aren't listed, and there is no standby"
+	case len(hello.Limits) > 0:
+		return hello.Library + " lacks " + strings.Join(hello.Limits, "; and ")
+	}
+	return ""
 }
 
 func (a *addons) remove(conn Conn) {

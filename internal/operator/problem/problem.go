@@ -106,6 +106,7 @@ var Kinds = map[string]Kind{
 	"worker_down":             Fault,
 	"worker_home_failed":      Fault,
 	"worker_lags":             Fault,
+	"worker_addon_misfit":     Advisory,
 	"worker_memory_limit_low": Advisory,
 	"worker_memory_unknown":   Advisory,
 	"worker_not_deployed":     Advisory,

@@ -7,6 +7,12 @@
 // loads it, since the program decides which installed copy of discord.js is loaded, and whether any is.
 'use strict';
 
+// With --permission, Node.js lets a program read this file, since it is preloaded, but none beside it.
+const FOLDER = require('node:path').dirname(__dirname);
+if (/** @type {any} */ (process).permission?.has('fs.read', `${FOLDER}/notstate.txt`) === false) {
+  throw new Error(`add --allow-fs-read=${FOLDER} to the bot's command, so that botnode's add-on can load`);
+}
+
 const { url, isExec, isSpreadChild } = require('./environment.cjs');
 
 const modules = /** @type {any} */ (require('node:module')).prototype;

@@ -124,13 +124,14 @@ function hookLibrary(library, file) {
   // The warnings are found now, before the hooks hide the source of discord.js. They are printed only at the first
   // login, since a dependency of the bot may load its own copy of discord.js and never log in with it.
   const warnings = findWarnings(library, name);
+  const limits = findLimits(library);
   /** @type {import('./link.cjs').Welcome} */
   let welcome = {};
   const open = async (/** @type {any} */ client = {}) => {
     if (major < MAJOR) throw new Error(`botnode can't run ${name}: install discord.js ${MAJOR}`);
     if (isExec) return;
     for (const warning of warnings.splice(0)) link.say(warning);
-    welcome = await link.open({ library: name, lacks, ...shardsOf(client) });
+    welcome = await link.open({ library: name, lacks, limits, ...shardsOf(client) });
     if (welcome.copy) watchChild();
     if (welcome.keeps_output) copyOutput();
   };

@@ -172,8 +172,9 @@ function serve(link, welcomed) {
 
 /**
  * Opens the link, unless it is open. If that fails, the process ends.
- * @param {{ library: string, lacks?: string, shards?: number[], total_shards?: number }} hello the library's version, a
- *   needed name that it lacks, and the shards of a process that may become a child
+ * @param {{ library: string, lacks?: string, limits?: string[], shards?: number[], total_shards?: number }} hello the
+ *   library's version, a needed name and the lesser ones that it lacks, and the shards of a process that may become a
+ *   child
  * @returns {Promise<Welcome>}
  */
 function open(hello) {

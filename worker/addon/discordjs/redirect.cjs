@@ -2,9 +2,9 @@
 // that the node needs. The bot's own requests to Discord's API go to the node. All others go out as usual.
 'use strict';
 
-const { url: nodeUrl } = require('./environment.cjs');
+const { isExec, url: nodeUrl } = require('./environment.cjs');
 const { count, current } = require('./events.cjs');
-const { keyOfProcess, say } = require('./link.cjs');
+const { keyOfProcess, open, say } = require('./link.cjs');
 const { isOwn } = require('./tokens.cjs');
 
 const DISCORD = /^https?:\/\/(?:[\w-]+\.)?discord(?:app)?\.(?:com|net|gg)(?::443)?(?:[/?]|$)/i;
@@ -108,14 +108,18 @@ function pathAtNode({ origin, hostname, pathname, search }, authorization) {
 }
 
 /**
- * Reports whether a request is the login of a discord.js that the add-on hasn't hooked, and prints a warning if so.
+ * Reports whether a request is the login of a discord.js that the add-on hasn't hooked. If so, it prints a warning,
+ * and tells the node, for its status.
  * @param {string} path
  * @param {string} [userAgent]
  */
 function warnIfUnhooked(path, userAgent = '') {
-  if ('botnode' in globalThis || !path.endsWith('/gateway/bot') || !/ discord\.js\/\d/.test(userAgent)) return false;
-  say("the add-on can't hook a discord.js that is in a bundle or has moved its files: " +
+  if ('botnode' in globalThis || !path.endsWith('/gateway/bot')) return false;
+  const version = / discord\.js\/(\d[\w.-]*)/.exec(userAgent)?.[1];
+  if (!version) return false;
+  say("the add-on can't hook a discord.js that is in a bundle or is an ES module: " +
     'use version 14, and bundle with --packages=external');
+  if (!isExec) open({ library: `discord.js ${version}`, lacks: 'separate CommonJS files' });
   return true;
 }
 

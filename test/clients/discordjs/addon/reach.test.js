@@ -174,6 +174,43 @@ test('a lesser name that the library lacks draws a warning', async (t) => {
   ` });
   await node.until(() => node.lines.length > 0);
   assert.match(node.lines[0], /^botnode: discord.js \S+ lacks Base._patch, so .*$/);
+  assert.match((await node.received('hello')).limits.join(), /^Base._patch, so /);
+});
+
+test('the node is told of a discord.js that is an ES module, as 15 is', async (t) => {
+  const node = await FakeNode.run(t, {
+    'bot.mjs': `
+      import { login } from './discord.js/src/index.js';
+      await login();
+    `,
+    'discord.js/package.json': '{"type": "module"}',
+    'discord.js/src/index.js': `
+      import { REST } from '@discordjs/rest';
+      const rest = new REST({ userAgentAppendix: 'discord.js/15.0.0 Node.js/26' }).setToken('${KEY}');
+      export const login = () => rest.get('/gateway/bot');
+    `,
+  });
+  const { library, lacks } = await node.received('hello');
+  assert.deepEqual([library, lacks], ['discord.js 15.0.0', 'separate CommonJS files']);
+});
+
+test('with narrow permissions, the flag that the error names lets the bot run', async (t) => {
+  const launch = (flags) => FakeNode.run(t, {
+    'launcher.js': `
+      const folders = [process.cwd(), require('node:fs').realpathSync('node_modules')];
+      const rights = ['--permission', '--allow-net', ...folders.map((folder) => '--allow-fs-read=' + folder)];
+      const args = [...rights, ...${JSON.stringify(flags)}, 'bot.js'];
+      require('node:child_process').spawn(process.execPath, args, { stdio: 'inherit' });
+    `,
+    'bot.js': `${CLIENT} client.on('messageCreate', (m) => m.reply('an answer'));`,
+  });
+  const refused = await launch([]);
+  await refused.ended;
+  const node = await launch([/^Error: add (--allow-fs-read=.*) to the bot's/m.exec(refused.lines.join('\n'))[1]]);
+  await node.loaded();
+  node.event('run', 1, 'MESSAGE_CREATE', message(1, 'a question'));
+  (await node.request(0)).answer();
+  await node.finished(1);
 });
 
 test('a new major version is named when it logs in', async (t) => {

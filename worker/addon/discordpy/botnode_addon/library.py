@@ -77,7 +77,7 @@ def hook(package: Any) -> None:
             f"when the worker stops: {_CURE}"
         )
         return
-    _warn_of_limits(package, name)
+    _warn_of_limits(package, name, link)
     can_pause = names.can_pause(package)  # before the hooks hide the library's code
     Sigterm(link)
     reruns.watch(package)
@@ -114,11 +114,12 @@ def _title(package: Any) -> str:
     return "discord.py" if title == "discord" else title
 
 
-def _warn_of_limits(package: Any, name: str) -> None:
+def _warn_of_limits(package: Any, name: str, link: Link) -> None:
     """Warns of each name that the library lacks and that the add-on can do without."""
     def check(module: Any, wanted: dict[str, tuple[str, ...]]) -> None:
         for limit in names.limits(module, wanted):
             warn(f"{name} lacks {limit}: {_CURE}")
+            link.limits.append(limit)
 
     check(package, names.WANTED)
     if _title(package) == "discord.py":

@@ -59,7 +59,9 @@ class Link:
         self.before_done: Callable[[], None] | None = None
         # Returns the fields of the first message that describe the process's client, such as its shards.
         self.describe_client: Callable[[], dict[str, Any]] = dict
-        self._hello = {"library": library, "lacks": lacks, "confirms": True, "notes": True}
+        # The lesser names that the library lacks, each with its consequence. The first message has those known by then.
+        self.limits: list[str] = []
+        self._hello = {"library": library, "lacks": lacks, "limits": self.limits, "confirms": True, "notes": True}
         self._reset()
         os.register_at_fork(after_in_child=self._forked)
 
