@@ -15,6 +15,8 @@ x-node: &node
   # Not on-failure: a reboot stops a node with exit code 0.
   restart: unless-stopped
   stop_grace_period: 30s
+  # A node keeps its own program in memory, so that it doesn't stall when memory runs out.
+  ulimits: {memlock: 1073741824}
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]

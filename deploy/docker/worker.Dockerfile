@@ -1,6 +1,6 @@
 # A discord.js bot and botnode in one image. Copy this file into the bot's repository. It needs the botnode image, which
 # `make image` builds in botnode's repository.
-# For discord.py, start from python:3-slim, install with pip, and run python in the last line.
+# For discord.py, take python.Dockerfile.
 # Run it with worker.compose.yaml, or by hand:
 #
 #     docker build --file worker.Dockerfile --tag mybot .

@@ -25,6 +25,8 @@ services:
       HOME: /data/.home
     volumes: ["bot:/data"]
     restart: unless-stopped
+    # botnode keeps its own program in memory, so that a bot which runs out of memory doesn't stall it.
+    ulimits: {memlock: 1073741824}
     # The bot may finish the commands that it has begun.
     stop_grace_period: 135s
 
