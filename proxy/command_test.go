@@ -173,10 +173,16 @@ func TestPresencesOfOtherLibraries(t *testing.T) {
 		`{"status":"idle","game":null,"since":0,"afk":false}`:           `{"since":0,"activities":[],"status":"idle","afk":false}`,
 		`{"status":"dnd","activities":[` + activity + `]}`:              `{"since":null,"activities":[` + activity + `],"status":"dnd","afk":false}`,
 
-		// serenity, and Discord.Net without a game and with one.
-		`{"status":"idle","since":{"secs_since_epoch":1,"nanos_since_epoch":2},"activities":[` + activity + `]}`: `{"since":null,"activities":[` + activity + `],"status":"idle","afk":false}`,
-		`{"status":"dnd","since":1700000000000,"afk":true,"activities":[null]}`:                                  `{"since":1700000000000,"activities":[],"status":"dnd","afk":true}`,
-		`{"status":"dnd","since":0.0,"afk":null,"activities":[{"type":0},` + activity + `]}`:                     `{"since":0,"activities":[` + activity + `],"status":"dnd","afk":false}`,
+		// serenity
+		`{"status":"idle","since":{"secs_since_epoch":1,"nanos_since_epoch":2},"activities":[]}`: `{"since":null,` +
+			`"activities":[],"status":"idle","afk":false}`,
+
+		// Discord.Net
+		`{"status":"dnd","since":1700000000000,"afk":true,"activities":[null]}`: `{"since":1700000000000,` +
+			`"activities":[],"status":"dnd","afk":true}`,
+
+		`{"status":"dnd","since":0.0,"afk":null,"activities":[{"type":0},` + activity + `]}`: `{"since":0,` +
+			`"activities":[` + activity + `],"status":"dnd","afk":false}`,
 	} {
 		got, err := readPresence([]byte(in))
 		if err != nil || string(got) != want {

@@ -40,7 +40,9 @@ func TestMemberCountsAreRenewedWithinADay(t *testing.T) {
 		simtest.Sub(t, intents.String(), func(t *testing.T) {
 			requests := 0
 			// Discord lists one guild on each page, and fails at first.
-			page := func(_ context.Context, _ int, after discord.Snowflake) ([]fsm.MemberCount, discord.Snowflake, error) {
+			page := func(
+				_ context.Context, _ int, after discord.Snowflake,
+			) ([]fsm.MemberCount, discord.Snowflake, error) {
 				if requests++; requests == 1 {
 					return nil, 0, errors.New("an outage")
 				}

@@ -33,9 +33,12 @@ func TestMessagesAreCheckedOnEveryRoute(t *testing.T) {
 	simtest.Run(t, func(t *testing.T) {
 		const v2 = `"flags":32768,"content":null,"components":`
 		numbered := `{"type":2,"style":1,"custom_id":"#"}`
-		collapsible := func(inner string) string { return `{"type":24,"items":[{"label":"a","components":[` + inner + `]}]}` }
+		collapsible := func(inner string) string {
+			return `{"type":24,"items":[{"label":"a","components":[` + inner + `]}]}`
+		}
 		overflow := func(items int) string {
-			menu := `{"type":25,"groups":[{"components":[` + times(items, `{"type":26,"label":"a","custom_id":"#"}`) + `]}]}`
+			list := times(items, `{"type":26,"label":"a","custom_id":"#"}`)
+			menu := `{"type":25,"groups":[{"components":[` + list + `]}]}`
 			return `{"type":1,"components":[` + button + `,` + menu + `]}`
 		}
 		for fields, outcome := range map[string]string{

@@ -45,7 +45,8 @@ func TestMemberCountsOfAllGuildsAreRead(t *testing.T) {
 			}
 			for _, guild := range server.GuildIDs() {
 				if truth, _ := server.Truth(guild); counts[discord.Snowflake(guild)] != int64(truth.MemberCount) {
-					t.Fatalf("guild %d has %d members, not %d", guild, truth.MemberCount, counts[discord.Snowflake(guild)])
+					t.Fatalf("guild %d has %d members, not %d",
+						guild, truth.MemberCount, counts[discord.Snowflake(guild)])
 				}
 			}
 		})

@@ -91,7 +91,9 @@ func TestAddonThatDoesNotFitIsAProblem(t *testing.T) {
 		st := servingStatus()
 		st.Bots[0].Worker.Copies[0].Usage.AddonMisfit = misfit
 		problems, _ := Problems(Facts{Status: st})
-		saysIt := func(p api.Problem) bool { return p.Code == "worker_addon_misfit" && strings.Contains(p.Message, misfit) }
+		saysIt := func(p api.Problem) bool {
+			return p.Code == "worker_addon_misfit" && strings.Contains(p.Message, misfit)
+		}
 		if slices.ContainsFunc(problems, saysIt) != want {
 			t.Errorf("%q: %+v", misfit, problems)
 		}
