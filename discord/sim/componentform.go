@@ -36,6 +36,7 @@ var (
 	}
 	inContainer = append(slices.Clip(inCollapsible), componentCollapsible)
 	inMessageV2 = append(slices.Clip(inContainer), componentContainer)
+	asAccessory = []int{componentButton, componentThumbnail, componentOverflow}
 	inModal     = []int{componentRow, componentText, componentLabel}
 )
 
@@ -159,7 +160,7 @@ func (c *componentForm) check() *formProblem {
 		if c.Accessory == nil {
 			return problem("BASE_TYPE_REQUIRED", "This field is required", "accessory")
 		}
-		p := cmp.Or(oneOf(c.Accessory.Type, componentButton, componentThumbnail, componentOverflow), c.Accessory.check())
+		p := cmp.Or(oneOf(c.Accessory.Type, asAccessory...), c.Accessory.check())
 		return cmp.Or(c.checkChildren(3, componentText), p.under("accessory"))
 	case componentText:
 		return length(c.Content, 4000, "content")
