@@ -294,8 +294,10 @@ func (d deferrer) sendRefusal(in *Interaction, r deferral.Record, age time.Durat
 // else when the host that has decided seems to have died. decidedRev is as in Defer.
 func (d deferrer) sendDeferral(in *Interaction, r deferral.Record, age time.Duration, decidedRev uint64) {
 	// If the record has come so late, its winner may not know that it has won: a change of leader loses the answer.
-	ageAtChange := age - (d.now() - in.watch.changedAt)
-	isLastChance := age < answerWindow && ageAtChange+resendAfter >= answerWindow
+	// age counts from when the cluster has read the interaction, which a slow line delays.
+	ageAtDiscord := max(age, d.list.distance.Age(in.ID, time.UnixMilli(d.host.at.Wall)))
+	ageAtChange := ageAtDiscord - (d.now() - in.watch.changedAt)
+	isLastChance := ageAtDiscord < answerWindow && ageAtChange+resendAfter >= answerWindow
 	if decidedRev != 0 || isLastChance || d.host.due(in.watch.changedAt+resendWait(age)) {
 		d.host.emit(Defer{Call: d.beginRequest(in), Interaction: in, Record: r, DecidedRev: decidedRev})
 	}
