@@ -13,13 +13,14 @@ import (
 
 	"github.com/botnode/botnode/fsm"
 	"github.com/botnode/botnode/internal/author/messages"
+	"github.com/botnode/botnode/internal/diagnostics/story"
 )
 
 // An announcement is stored as a timer that fires at once. These two timer functions send the announcements, and every
 // program has them.
 const (
 	announcer = "botnode.announce" // sends messages to channels, in order
-	answerer  = "botnode.answer"   // sends DMs, and answers that can't wait for a channel's rate limit
+	answerer  = story.AnswerTimer  // sends DMs, and answers that can't wait for a channel's rate limit
 )
 
 // announcement is a message that is sent after the handler's writes have committed. Until then it is stored as the

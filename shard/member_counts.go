@@ -38,15 +38,17 @@ func (m *Manager) keepMemberCounts(bot *BotOptions) {
 	countedAt := m.o.Wall()
 	var triedAt time.Time
 	var known []uint64
+	hasFailed := false
 	for m.ctx.Err() == nil {
 		changed := m.o.Machine.Changed()
 		now := m.o.Wall()
 		started := m.startedCopies(bot.Name)
 		isStart := slices.ContainsFunc(started, func(id uint64) bool { return !slices.Contains(known, id) })
 		known = started
-		if now.Sub(triedAt) >= countPause && m.countIsDue(bot.Name, isStart, countedAt, now) {
+		if now.Sub(triedAt) >= countPause && m.countIsDue(bot.Name, isStart || hasFailed, countedAt, now) {
 			triedAt = now
-			if err := m.countMembers(bot); err != nil {
+			err := m.countMembers(bot)
+			if hasFailed = err != nil; hasFailed {
 				m.log.Info("failed to fetch the guilds' member counts; retrying later",
 					zap.String("bot", bot.Name), zap.Error(err))
 			} else {

@@ -116,7 +116,8 @@ const (
 	tryTimeoutKey
 	delayKey
 	observerKey
-	unchangedKey // the program's own content, which names a request whose body Late has changed
+	placeholderKey // the requests stand for the program's deferral, and answer nothing
+	unchangedKey   // the program's own content, which names a request whose body Late has changed
 )
 
 // WithAttempt returns a context whose requests belong to the attempt.

@@ -234,6 +234,7 @@ func (d *delivery) deliverDeferral(ctx context.Context) error {
 	}
 	// A follow-up can't be a deferral. So send a placeholder: a follow-up without content, which the program fills
 	// later.
+	ctx = context.WithValue(ctx, placeholderKey, true)
 	return d.followUp(ctx, placeholderMessage().withPrivacy(d.Private), placeholder)
 }
 

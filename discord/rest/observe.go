@@ -46,7 +46,7 @@ func (t *RoundTripper) observe(req *http.Request) *observation {
 	}
 	route := ParseRoute(req.Method, t.apiPath(req.URL))
 	r := route.StoryRequest(t.uniqueNow())
-	if route.Callback() && defers(req) {
+	if (route.Callback() && defers(req)) || req.Context().Value(placeholderKey) != nil {
 		r.Deferral = true
 		r.Answer = false
 	}

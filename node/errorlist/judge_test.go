@@ -100,6 +100,7 @@ func (r *trialRig) evidence() (evidence string) {
 // The runs of the tests.
 var (
 	answers   = story.Run{End: story.Done, Requests: []story.Request{{Answer: true, Status: 204}}}
+	announces = story.Run{End: story.Done, Timers: []story.Timer{{Name: "botnode.answer/1.answer"}}}
 	ignores   = story.Run{End: story.Done}
 	hangs     = story.Run{End: story.Running}
 	defers    = story.Run{End: story.Running, Requests: []story.Request{{Deferral: true, Status: 204}}}
@@ -128,6 +129,7 @@ func TestVerdictOnNewCode(t *testing.T) {
 	threeFail := inNew("work", fails, 1, 2, 3)
 	threeWait := inNew("work", hangs, 1, 2, 3)
 	thirdIs := func(run story.Run) trialStep { return func(r *trialRig) { r.record(r.new, "work", run, 3) } }
+	lastIs := func(run story.Run) trialStep { return func(r *trialRig) { r.record(r.old, "work", run, 9) } }
 	failsAt := func(line int, text string) story.Run {
 		return story.Run{End: story.Failed, Err: text, Stack: stack.Stack{{File: "a.js", Line: line, Throw: "a"}}}
 	}
@@ -188,6 +190,11 @@ func TestVerdictOnNewCode(t *testing.T) {
 			steps{worked},
 			steps{inNew("work", ignores, 1, 2, 3), thirdIs(story.Run{End: story.Late, Requests: answers.Requests})},
 			"", 0,
+		},
+		"the answers are announced":      {steps{worked}, steps{inNew("work", announces, 1, 2, 3)}, "", 0},
+		"the old code announced its own": {steps{inOld("work", announces)}, steps{threeFail}, "work.js:12", 11},
+		"the old code was late, and followed up": {
+			steps{inOld("work", hangs), lastIs(answers), lastIs(answers)}, steps{threeWait}, "", 0,
 		},
 		"the users are forgotten": {steps{worked}, steps{threeWait, func(r *trialRig) { r.new.Forget() }}, "", 0},
 	} {

@@ -25,6 +25,8 @@ const (
 	// deferredLateAfter takes the place of lateAfter if the program has deferred the command itself. It leaves time to
 	// tell the owner within a minute.
 	deferredLateAfter = 30 * time.Second
+	// A run that begins later than nodesDeferAfter may find a node's deferral, and then sends none of its own.
+	nodesDeferAfter = 2 * time.Second
 	// maxWaiting bounds the uses that are watched at one time, and forgetWaitingAfter how long one is.
 	maxWaiting         = 1000
 	forgetWaitingAfter = 10 * time.Minute
@@ -51,6 +53,8 @@ type waitingUse struct {
 	isDeferred bool
 	// isLate means that the outcome has been noted, and isListed that the list of errors has the use.
 	isLate, isListed bool
+	// isAnswered means that a late answer has come. The use stays, or its later records would pass for a quick one's.
+	isAnswered bool
 }
 
 func (w *waitingUse) isOverdue(now time.Time) bool {
@@ -92,6 +96,9 @@ func (c *Collector) noteOutcome(e *story.Event, run *story.Run) {
 // noteUse takes in a record of a slash command's run. An answer counts even if Discord refuses it. o.mu is held.
 func (o *outcomes) noteUse(u use, e *story.Event, run *story.Run, hasError bool) {
 	w := o.waiting[u]
+	if w != nil && w.isAnswered {
+		return
+	}
 	switch run.End {
 	case story.Deferred, story.Queued, story.Notified, story.DeadMenu, story.Unanswered: // no work of the program
 		return
@@ -100,22 +107,36 @@ func (o *outcomes) noteUse(u use, e *story.Event, run *story.Run, hasError bool)
 		delete(o.waiting, u)
 		return
 	}
-	isAnswered := slices.ContainsFunc(run.Requests, func(q story.Request) bool { return q.Answer })
-	if hasError || isAnswered {
+	if hasError {
 		delete(o.waiting, u)
-		if !hasError {
-			o.add(u.command, fsm.Outcome{HasWorked: true, IsLate: w != nil && w.isOverdue(time.Now())})
+		return
+	}
+	if hasAnswered(run) {
+		isLate := w != nil && w.isOverdue(time.Now())
+		o.add(u.command, fsm.Outcome{HasWorked: true, IsLate: isLate})
+		if isLate {
+			w.isAnswered = true
+		} else {
+			delete(o.waiting, u)
 		}
 		return
 	}
 	if w == nil && run.End != story.Late && len(o.waiting) < maxWaiting {
 		code := story.Run{Handler: run.Handler, Command: run.Command, Release: run.Release, Commit: run.Commit}
 		w = &waitingUse{event: *e, run: code, since: time.Now().Add(-run.Took)}
+		w.isDeferred = run.Began.Sub(e.At) >= nodesDeferAfter
 		o.waiting[u] = w
 	}
 	if w != nil && slices.ContainsFunc(run.Requests, func(q story.Request) bool { return q.Deferral }) {
 		w.isDeferred = true
 	}
+}
+
+// hasAnswered reports whether a run has sent an answer, or has committed one that is sent after it.
+func hasAnswered(run *story.Run) bool {
+	isSent := func(q story.Request) bool { return q.Answer }
+	isAnnounced := func(t story.Timer) bool { return strings.HasPrefix(t.Name, story.AnswerTimer+"/") }
+	return slices.ContainsFunc(run.Requests, isSent) || slices.ContainsFunc(run.Timers, isAnnounced)
 }
 
 // add notes the outcome of a run. o.mu is held.
@@ -134,7 +155,7 @@ func (o *outcomes) take(now time.Time) (news map[command]fsm.Outcome, overdue ma
 		switch {
 		case now.Sub(w.since) >= forgetWaitingAfter:
 			delete(o.waiting, u)
-		case w.isOverdue(now):
+		case w.isOverdue(now) && !w.isAnswered:
 			overdue[u.command] = append(overdue[u.command], w)
 			if !w.isLate {
 				w.isLate = true

@@ -153,6 +153,8 @@ func (d deferrer) step(in *Interaction) (goOn bool) {
 	lastCall := w.call
 	w.call = nil
 	r := d.bot.Deferral(in.recordName)
+	// Only the applied record counts here, since a request takes a deferral without one for a record that was dropped.
+	in.deferred = in.deferred || r.Type != 0
 	ownChange := recordMadeBy(lastCall)
 	if ownChange.Rev > r.Rev { // the leader's answer has come before the entry
 		r = ownChange
@@ -162,7 +164,6 @@ func (d deferrer) step(in *Interaction) (goOn bool) {
 		w.changedAt = d.now()
 	}
 	hasDeferral := r.Type != 0
-	in.deferred = in.deferred || hasDeferral
 	age := millis(d.host.at.Wall - in.readAt)
 	if age > millis(fsm.InteractionLife) || (r.Deleted && !r.AwaitsNotice()) {
 		return false

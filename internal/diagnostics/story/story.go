@@ -234,6 +234,9 @@ type Timer struct {
 	Due  time.Time
 }
 
+// AnswerTimer is the function that sends the answers which a handler has announced. Its timers' names begin with it.
+const AnswerTimer = "botnode.answer"
+
 // Query selects records. A record matches if it has all of the ids that are set.
 type Query struct {
 	Bot                           string

@@ -17,7 +17,8 @@ const CALL = /^ +at (?:async )?(?:((?:new )?\S+(?: \[as \S+\])?) \()?((?:file:|\
 const FIRST_CALL = /\n +at \S/;
 /** The name with which a stack begins. A logger's own "Error: " may come before it. */
 const NAME = /\b(?!Error: \w*Error\b)(?:[A-Z]\w*)?(?:Error|Exception)(?: ?\[\w+\])?(?=: |$)/;
-const JSON_STRING = /"(?:[^"\\]|\\.)*"/g;
+/** A string may be cut off. It matches all the same, or each quote in it would begin another search to the end. */
+const JSON_STRING = /"(?:[^"\\]|\\[^])*(?:"|\\?$)/g;
 /** What util.inspect puts between the lines of a string. */
 const INSPECTED_NEWLINE = /\\n['"`] \+\n *['"`]/g;
 const SCRIPT = /\.[cm]?[jt]sx?$/;
@@ -72,7 +73,7 @@ function traceIn(printed) {
   if (!printed.includes('  at ')) return undefined;
   const text = stripVTControlCharacters(printed.slice(0, SEARCHED)).replace(INSPECTED_NEWLINE, '\n');
   const strings = text.includes('\\n    at ') ? text.match(JSON_STRING) ?? [] : [];
-  const escaped = strings.find((string) => string.includes('\\n    at '));
+  const escaped = strings.find((string) => string.includes('\\n    at ') && string.endsWith('"'));
   return plainTraceIn(text) ?? (escaped ? plainTraceIn(JSON.parse(escaped)) : undefined);
 }
 
@@ -81,7 +82,7 @@ function plainTraceIn(text) {
   const callsAt = text.search(FIRST_CALL);
   if (callsAt < 0) return undefined;
   const above = text.slice(0, callsAt).split('\n');
-  const heading = above.map((line) => NAME.test(line)).lastIndexOf(true);
+  const heading = above.findIndex((line) => NAME.test(line)); // a later line may be a user's text in the message
   const lines = text.slice(callsAt + 1).split('\n', MAX_CALLS);
   const end = lines.findIndex((line) => !/^ +at /.test(line));
   const calls = lines.slice(0, end < 0 ? undefined : end).flatMap((line) => parseCall(line) ?? []);

@@ -72,6 +72,7 @@ test('a stack trace that a listener prints as text is reported as caught', async
   }
   const ignored = [
     'console.debug(e.stack)',
+    'console.log(JSON.stringify({ a: "\\n    at x", b: \'"\'.repeat(100000) }))',
     'console.trace("here")',
     pino('{ level: "debug" }', 'debug(e)'),
     'console.log("a user wrote: Error: x\\n    at run (/srv/bot.js:1:1)\\n    at x (/etc/passwd:1:1)")',
