@@ -162,7 +162,7 @@ func describeError(g *ErrorGroup, users int) string {
 	if g.Place != "" {
 		what += " at " + g.Place
 	}
-	return fmt.Sprintf("%d users have met error %s (%s), which no old release has had for a day", users, g.ID, what)
+	return fmt.Sprintf("%d users have met error %s (%s), which is new", users, g.ID, what)
 }
 
 func describeSilence(g *ErrorGroup, users int) string {

@@ -145,13 +145,15 @@ func (a *Alerter) alertHealth(ctx context.Context, to *webhook, st *api.Status, 
 func (a *Alerter) alertFailingCode(ctx context.Context, byBot map[string]Options, st *api.Status, now time.Time) {
 	for bot, o := range byBot {
 		var trial fsm.Trial
+		var before uint64
 		a.State.View(func(s *fsm.State) {
 			if b := s.Bot(bot); b != nil && b.IsFailing(now.UnixMilli()) {
 				trial = b.Trial
+				before = b.Releases.Previous
 			}
 		})
 		isDue := trial.Failure.ID != "" && !trial.IsAlerted
-		if isDue && a.send(ctx, a.webhooks[o.URL], failingCodeMessage(st, bot, &trial)) {
+		if isDue && a.send(ctx, a.webhooks[o.URL], failingCodeMessage(st, bot, &trial, before)) {
 			trial.IsAlerted = true
 			_, _ = a.State.Command(ctx, &fsm.PutTrial{Bot: bot, Trial: trial}) // if this fails, it is sent again
 		}

@@ -59,10 +59,15 @@ func healthMessage(st *api.Status) string {
 		clusterName(st), st.Health, literal(st.ID), literal(strings.Join(symptoms(st), ", ")))
 }
 
-func failingCodeMessage(st *api.Status, bot string, t *fsm.Trial) string {
+// failingCodeMessage names the release before, if there is one. The owner may read it after somebody has gone back.
+func failingCodeMessage(st *api.Status, bot string, t *fsm.Trial, before uint64) string {
+	rollback := "botnode rollback"
+	if before != 0 {
+		rollback = fmt.Sprint(rollback, " ", before)
+	}
 	return fmt.Sprintf("Bot %s of cluster %s **fails for its users** since %s: %s\n"+
-		"`botnode errors %s` has the details, and `botnode rollback` goes back.",
-		literal(bot), clusterName(st), literal(t.Code()), literal(t.Failure.Evidence), t.Failure.ID)
+		"`botnode errors %s` has the details, and `%s` goes back.",
+		literal(bot), clusterName(st), literal(t.Code()), literal(t.Failure.Evidence), t.Failure.ID, rollback)
 }
 
 func errorsMessage(st *api.Status, bot string, groups fsm.ErrorList, withText bool) string {

@@ -95,6 +95,7 @@ func TestOwnerIsToldOfAReleaseThatBreaksACommand(t *testing.T) {
 
 		named := []string{"release 2", "in buy at " + b.file + ":", "botnode rollback"}
 		b.Wants("the alert", 0, 0, b.alertWith("fails for its users"), named...)
+		b.Wants("the alert", 0, 0, b.alertWith("fails for its users"), "botnode rollback 1")
 		problem := b.Problem("mike", "release_failing")
 		b.Wants("the problem", 0, 0, problem.Message+problem.Hint, named...)
 		if res := b.CLI("mike", "status", "--check"); res.Code == 0 {

@@ -302,6 +302,24 @@ except ValueError as error:
 """
         self.assertLess(int(self.python(code, environment(""))[0]), 10_000)
 
+    def test_a_wrapper_that_a_handler_raises_again_names_the_commands_line(self):
+        code = """
+from types import SimpleNamespace
+from discord.ext import commands
+from botnode_addon.events import RUN, Tracker
+def command():
+    raise KeyError("sword")
+try:
+    try:
+        command()
+    except KeyError as error:
+        raise commands.CommandInvokeError(error)
+except commands.CommandError as wrapper:
+    link = SimpleNamespace(send=lambda op, event, why, stack: print(why.split(":")[0], "in command" in stack))
+    Tracker.fail(SimpleNamespace(count=len, _link=link), SimpleNamespace(mode=RUN, pos=1), wrapper)
+"""
+        self.assertEqual(self.python(code, environment("")), ["KeyError", "True"])
+
     def test_the_programs_sitecustomize_runs(self):
         with tempfile.TemporaryDirectory() as folder:
             pathlib.Path(folder, "sitecustomize.py").write_text("print('own'); name = 'imported'")

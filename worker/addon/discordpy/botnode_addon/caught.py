@@ -13,16 +13,13 @@ import traceback
 from typing import Any
 
 from . import background
-from .events import DONE, RUN, current, describe_error
+from .events import DONE, RUN, current, describe_error, unwrapped
 from .link import Link
 from .patch import around
-from .program import LIBRARIES
 from .stacks import in_program
 
 # The attribute that marks an error which a hook has judged, so that printing its text doesn't count again.
 _JUDGED = "_botnode_judged"
-# How many of the library's errors may be wrapped around the program's.
-_MAX_WRAPPERS = 3
 
 
 def watch(link: Link) -> None:
@@ -74,7 +71,7 @@ def _report(link: Link, error: BaseException | None) -> None:
     if not isinstance(error, Exception):
         return
     vars(error)[_JUDGED] = True
-    error = _unwrapped(error)
+    error = unwrapped(error)
     # An error without a traceback was never raised. The library logs such an error for each unknown prefix command.
     if error.__traceback__ is None:
         return
@@ -87,16 +84,3 @@ def _report(link: Link, error: BaseException | None) -> None:
     # Outside of events, libraries log errors that are none of the program's, such as the cause of each reconnect.
     elif any(in_program(frame) for frame, _ in traceback.walk_tb(error.__traceback__)):
         background.report(error)
-
-
-def _unwrapped(error: Exception) -> Exception:
-    """Returns a command's own error in place of the library's CommandInvokeError.
-
-    The node has been told of that error as thrown, and recognises it by its text.
-    """
-    for _ in range(_MAX_WRAPPERS):
-        original = getattr(error, "original", None)
-        if type(error).__module__.partition(".")[0] not in LIBRARIES or not isinstance(original, Exception):
-            break
-        error = original
-    return error

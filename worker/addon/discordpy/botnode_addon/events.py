@@ -18,6 +18,7 @@ from itertools import takewhile
 from typing import Any, Callable
 
 from .link import Link
+from .program import LIBRARIES
 
 # The modes of an event. The node chooses one of the first four.
 RUN = "run"  # this process calls the listeners, and reports the event
@@ -28,6 +29,9 @@ DONE = "done"  # it has run here, and is finished
 
 # The least time between two reports, in seconds. Each costs a system call and often a wake-up.
 REPORT_INTERVAL = 0.025
+
+# How many of the library's errors may be wrapped around the program's.
+_MAX_WRAPPERS = 3
 
 # How many characters of an error's text the node is told.
 ERROR_LENGTH = 500
@@ -152,7 +156,7 @@ class Tracker:
         """Counts a listener's exception, and tells the node what it was."""
         self.count("failed")
         if event.mode in (RUN, DONE) and error is not None:
-            self._link.send("error", event=event.pos, **describe_error(error))
+            self._link.send("error", event=event.pos, **describe_error(unwrapped(error)))
 
     def report_use_of_keys(self) -> None:
         """Tells the node, once, that the program asks for the keys of its events. Any thread may call this."""
@@ -232,6 +236,16 @@ class Tracker:
         self._expiry_due = bool(self._running)
         if self._running:
             self.loop.call_at(next(iter(self._running.values())).deadline, self._expire)
+
+
+def unwrapped(error: BaseException) -> BaseException:
+    """Returns a command's own error in place of the library's CommandInvokeError, which a handler may raise again."""
+    for _ in range(_MAX_WRAPPERS):
+        original = getattr(error, "original", None)
+        if type(error).__module__.partition(".")[0] not in LIBRARIES or not isinstance(original, Exception):
+            break
+        error = original
+    return error
 
 
 def describe_error(error: BaseException) -> dict[str, str]:
