@@ -109,6 +109,7 @@ func TestWhichCopyRuns(t *testing.T) {
 	waiting := slices.Concat(running, then{reads, restart, raise(3, CopyReady), raise(1, CopyStopping)})
 	unsafe := slices.Concat(paired, then{saves, raise(2, CopyReady)})
 	third := slices.Concat(paired, then{reads, raise(2, CopyReady), restart, raise(3, CopyReady)})
+	drainedAndQuiet := then{&Drain{ID: "joe", On: true}, &ReportUse{ConsumerRef: theWorker, ID: 1}}
 	for name, c := range map[string]struct {
 		first, next []Command
 		want        string
@@ -122,7 +123,7 @@ func TestWhichCopyRuns(t *testing.T) {
 		"a bad version is given up":  {running, then{restart, crash(3, true)}, "1 active, 2 offered"},
 		"leaving waits":              {running, then{joeLeaves}, "1 active, 2 starting"},
 		"but not for nobody":         {running, then{joeLeaves, crash(2, true)}, "1 draining"},
-		"a drained node":             {running, then{&Drain{ID: "joe", On: true}}, "1 active, 2 starting, 3 offered"},
+		"a drained node":             {running, drainedAndQuiet, "1 active, 2 starting, 3 offered"},
 		"a standby is elsewhere":     {paired, then{raise(2, CopyReady)}, "1 active, 2 ready, 3 offered"},
 		"and takes over at once":     {paired, then{raise(2, CopyReady), crash(1, false)}, "2 active, 3 starting"},
 		"and is no new version":      {paired, then{raise(2, CopyReady), restart}, "1 active, 2 ready, 3 starting"},

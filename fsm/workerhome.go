@@ -181,7 +181,9 @@ func (x reconciler) returnTarget() NodeRef {
 // endNeedlessMoves ends a pin to a node that is gone, drains or has fallen silent, and a fail-back that is done or has
 // lost its target.
 func (x reconciler) endNeedlessMoves() {
-	isAtPin := func(cp *Copy) bool { return cp.Node.ID == x.b.Home.Pin && !x.losesItsNode(cp) }
+	isAtPin := func(cp *Copy) bool {
+		return cp.Node.ID == x.b.Home.Pin && !x.losesItsNode(cp) && !x.s.node(cp.Node).Draining
+	}
 	if x.b.Home.Pin != "" && !x.b.AnyWorkerCopy(isAtPin) {
 		x.b.Home.Pin = ""
 	}

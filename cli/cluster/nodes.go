@@ -78,8 +78,8 @@ func (a nodeCommands) drain(verb string, on bool) *cobra.Command {
 		a.Printf("%s is drained and has no shards\n", args[0])
 		for _, b := range bots {
 			if b.Worker != nil && b.Worker.Node == args[0] {
-				a.Printf("the worker of bot %s is still there, and moves at a quiet moment if another node can run it; "+
-					"`botnode worker status` shows where it is\n", b.Name)
+				a.Printf("the worker of bot %s is still there, and moves at a quiet moment if another node can run "+
+					"it; `botnode worker status` shows where it is\n", b.Name)
 			}
 		}
 		return nil

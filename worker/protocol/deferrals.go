@@ -63,6 +63,8 @@ type watch struct {
 	lastOpenAt Time
 	// hasSentRefusal means that this host has tried to send the notice of a stopped bot.
 	hasSentRefusal bool
+	// hasHadLastChance means that this host has sent the deferral just before the end of the three seconds.
+	hasHadLastChance bool
 }
 
 func (list *botInteractions) startWatching(in *Interaction) {
@@ -298,7 +300,9 @@ func (d deferrer) sendDeferral(in *Interaction, r deferral.Record, age time.Dura
 	// age counts from when the cluster has read the interaction, which a slow line delays.
 	ageAtDiscord := max(age, d.list.distance.Age(in.ID, time.UnixMilli(d.host.at.Wall)))
 	ageAtChange := ageAtDiscord - (d.now() - in.watch.changedAt)
-	isLastChance := ageAtDiscord < answerWindow && ageAtChange+resendAfter >= answerWindow
+	isAboutToExpire := ageAtDiscord < answerWindow && ageAtChange+resendAfter >= answerWindow
+	isLastChance := isAboutToExpire && !in.watch.hasHadLastChance
+	in.watch.hasHadLastChance = in.watch.hasHadLastChance || isLastChance
 	if decidedRev != 0 || isLastChance || d.host.due(in.watch.changedAt+resendWait(age)) {
 		d.host.emit(Defer{Call: d.beginRequest(in), Interaction: in, Record: r, DecidedRev: decidedRev})
 	}
