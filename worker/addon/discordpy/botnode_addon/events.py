@@ -156,7 +156,8 @@ class Tracker:
         """Counts a listener's exception, and tells the node what it was."""
         self.count("failed")
         if event.mode in (RUN, DONE) and error is not None:
-            self._link.send("error", event=event.pos, **describe_error(unwrapped(error)))
+            cause = unwrapped(error) if isinstance(error, Exception) else error
+            self._link.send("error", event=event.pos, **describe_error(cause))
 
     def report_use_of_keys(self) -> None:
         """Tells the node, once, that the program asks for the keys of its events. Any thread may call this."""
@@ -238,7 +239,7 @@ class Tracker:
             self.loop.call_at(next(iter(self._running.values())).deadline, self._expire)
 
 
-def unwrapped(error: BaseException) -> BaseException:
+def unwrapped(error: Exception) -> Exception:
     """Returns a command's own error in place of the library's CommandInvokeError, which a handler may raise again."""
     for _ in range(_MAX_WRAPPERS):
         original = getattr(error, "original", None)
