@@ -35,10 +35,11 @@ func readPresence(raw []byte) ([]byte, error) {
 	lacksName := func(activity json.RawMessage) bool {
 		return !bytes.HasPrefix(jsonscan.Get(activity, "name"), []byte(`"`))
 	}
+	isAFK, _ := sent.AFK.(bool)
 	documented := map[string]any{
 		"activities": slices.DeleteFunc(sent.Activities, lacksName),
 		"status":     cmp.Or(sent.Status, "online"),
-		"afk":        sent.AFK == true,
+		"afk":        isAFK,
 	}
 	if since, isNumber := sent.Since.(float64); isNumber {
 		documented["since"] = int64(since)
