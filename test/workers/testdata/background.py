@@ -26,6 +26,10 @@ async def fail(text: str) -> None:
     raise TypeError(text)
 
 
+async def fail_elsewhere() -> None:
+    raise TypeError("kept")  # one raise is one group of errors
+
+
 async def remind(times: int) -> None:
     for _ in range(times):
         try:
@@ -56,7 +60,7 @@ async def setup_hook() -> None:
     handled.start()
     asyncio.create_task(remind(50))
     asyncio.create_task(fail("dropped"))
-    client.kept = asyncio.create_task(fail("kept"))
+    client.kept = asyncio.create_task(fail_elsewhere())
     threading.Thread(target=lambda: 1 / 0).start()
     try:
         await asyncio.create_task(fail("awaited, and so handled"))

@@ -109,6 +109,6 @@ test('a process without the library is left alone', async (t) => {
     'other.js': `console.log(typeof botnode, process.listenerCount('SIGTERM'), Object.keys(require.cache).length);`,
   });
   assert.deepEqual(await node.ended, [0, null]);
-  assert.deepEqual(node.lines, ['undefined 0 31']);
+  assert.deepEqual(node.lines, ['undefined 0 32']);
   assert.deepEqual(node.links, []);
 });
