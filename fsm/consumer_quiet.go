@@ -73,7 +73,8 @@ func (x reconciler) staysUntilQuiet(cp *Copy) bool {
 func (x reconciler) dropNeedlessWait() {
 	active := x.inState(CopyActive)
 	sameCopy := active != nil && active.ID == x.Quiet.Copy
-	isToBeReplaced := sameCopy && (x.isOld(active) || x.b.Home.IsReturning || x.staysUntilQuiet(active))
+	isToMove := sameCopy && (x.b.Home.IsReturning || x.staysUntilQuiet(active))
+	isToBeReplaced := isToMove || (sameCopy && x.isOld(active))
 	if !isToBeReplaced || x.Quiet.Version != x.Version || x.mustLeave(active) {
 		x.Quiet = QuietWait{}
 	}

@@ -134,7 +134,8 @@ func (x reconciler) mustLeave(cp *Copy) bool { return x.losesItsNode(cp) || x.le
 // losesItsNode reports whether a copy's supervisor or node stops, is gone or drains.
 func (x reconciler) losesItsNode(cp *Copy) bool {
 	n := x.s.node(cp.Node)
-	return cp.Leaving || n == nil || (n.Draining && !x.staysUntilQuiet(cp))
+	drainsNow := n != nil && n.Draining && !x.staysUntilQuiet(cp)
+	return cp.Leaving || n == nil || drainsNow
 }
 
 // outdated reports whether the active copy is to be replaced, either by a newer version or by a copy on a node that the

@@ -39,6 +39,10 @@ func (t *Ties) KeepsFrom(node string) string {
 	return "node " + t.Nodes[0] + " has " + t.Outside[0] + ", which is outside of the bot's folder"
 }
 
+func (t *Ties) hasReasonsOf(other *Ties) bool {
+	return slices.Equal(t.Outside, other.Outside) && t.OutlastsMajority == other.OutlastsMajority
+}
+
 // decline ends the ties to some paths.
 func (t *Ties) decline(paths []string) {
 	t.Outside = fileset.Uncovered(paths, t.Outside)
@@ -83,8 +87,7 @@ func (c *ReportTies) IsNews(s *State) bool {
 		return false
 	}
 	now, next := b.Files.Unnamed.Ties, c.tiesAfter(b)
-	hasSameReasons := slices.Equal(now.Outside, next.Outside) && now.OutlastsMajority == next.OutlastsMajority
-	return !hasSameReasons || !slices.Equal(now.Nodes, next.Nodes)
+	return !now.hasReasonsOf(&next) || !slices.Equal(now.Nodes, next.Nodes)
 }
 
 func (c *ReportTies) tiesAfter(b *Bot) Ties {
@@ -102,8 +105,7 @@ func (c *ReportTies) tiesAfter(b *Bot) Ties {
 			next.OutlastsMajority = c.MajorityStops
 		}
 		next.decline(b.Files.Unnamed.Declined)
-		isUnchanged := slices.Equal(next.Outside, t.Outside) && next.OutlastsMajority == t.OutlastsMajority
-		if !isUnchanged {
+		if !t.hasReasonsOf(&next) {
 			return next
 		}
 	case len(t.Nodes) > 0 && !t.OutlastsMajority:

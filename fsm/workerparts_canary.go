@@ -17,7 +17,8 @@ func (cs *consumers) CanaryPart() *Consumer {
 // that is still kept and wasn't rolled back.
 func (rs *Releases) HasServedBefore(number uint64) bool {
 	older := rs.inState(number, ReleaseReplaced)
-	return number == rs.Previous || (number < rs.Previous && older != nil && !older.WasRolledBack)
+	hasServedWell := older != nil && !older.WasRolledBack
+	return number == rs.Previous || (number < rs.Previous && hasServedWell)
 }
 
 // WhyNoCanary says why the new release that is being deployed reaches all parts of a spread worker at once. It returns
