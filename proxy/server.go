@@ -34,11 +34,12 @@ type Options struct {
 	Local net.Listener
 	// LocalSecret is the key of the supervisor that runs that worker.
 	LocalSecret string
-	// LeadsAlone, IsLinked, MajorityStops, CommitFiles and CallNode are passed on in controller.Options.
+	// LeadsAlone, IsLinked, MajorityStops, CommitFiles, NoteWritten and CallNode are passed on in controller.Options.
 	LeadsAlone    func() bool
 	IsLinked      func(fsm.NodeRef) bool
 	MajorityStops func(*fsm.State) bool
 	CommitFiles   func(context.Context) error
+	NoteWritten   func(path string)
 	CallNode      func(ctx context.Context, node string, request []byte) error
 	Backend       Backend
 	// PublicURL is the address advertised to clients in resume_gateway_url and by Get Gateway, such as
@@ -136,7 +137,7 @@ func New(o Options) (*Server, error) {
 		Backend: o.Backend, Keys: s.keys, Contact: s.contact, Secret: o.LocalSecret, Warmup: o.times.warmup,
 		CommitFiles: o.CommitFiles, Stories: o.Stories, Errors: o.Errors, Hide: o.Hide, Output: o.Output, Logger: s.log,
 		CallNode: o.CallNode, LeadsAlone: o.LeadsAlone, IsLinked: o.IsLinked, AwaitClient: s.awaitClient,
-		MajorityStops: o.MajorityStops,
+		MajorityStops: o.MajorityStops, NoteWritten: o.NoteWritten,
 	})
 	s.api = api.New(api.Options{
 		Keys: s.keys, Backend: o.Backend, Workers: s.host, GatewayURL: s.gatewayURL, Metrics: o.Metrics, Logger: s.log,

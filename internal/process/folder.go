@@ -20,6 +20,7 @@ func (p *Process) openFolder(o *worker.Options) (err error) {
 	}
 	p.cleanups.Add("folder", p.folder.Close)
 	p.proxyOptions.CommitFiles = p.folder.Commit
+	p.proxyOptions.NoteWritten = p.folder.NoteWritten
 	p.workerLoops = append(p.workerLoops, p.folder.Run)
 	return nil
 }

@@ -101,6 +101,7 @@ func TestTheBotDoesNotStartWithoutAFileOutsideOfItsFolder(t *testing.T) {
 	first := p.host()
 	late := p.Other(first)
 	p.end(syscall.SIGTERM, late)
+	p.answers("!append inside.json 0", "0") // the file outside isn't the bot's first
 	p.answers("!append "+file+" 1", "1")
 	second := p.Other(first, late)
 	p.OK(second, "drain", first)

@@ -63,6 +63,8 @@ type Options struct {
 	// CommitFiles returns when the files that the node's own worker has written so far are committed. It is nil if the
 	// node has no worker.
 	CommitFiles func(context.Context) error
+	// NoteWritten takes the path of a link.OpWrote. It is nil if the node has no worker.
+	NoteWritten func(path string)
 	// CallNode passes a request to Host.Deliver at another node.
 	CallNode func(ctx context.Context, node string, request []byte) error
 	// AwaitClient, unless it is nil, returns when a client's gateway connections at this node have been sent the

@@ -165,6 +165,10 @@ func (c *Copy) serveAddon(p *peer, begun *link.BegunFile) {
 			c.keepPrinted(&m)
 			return
 		}
+		if m.Op == link.OpWrote {
+			h.noteWritten(m.What)
+			return
+		}
 		if m.Op == link.OpEnded {
 			hasLastWords = true
 			c.hideSecrets(&m)
@@ -210,18 +214,27 @@ func (h *Host) authenticateCopy(w http.ResponseWriter, r *http.Request) *Copy {
 	return c
 }
 
-// serveFinding takes one message that reports what the program does: a link.OpFinding or a link.OpHazard. It comes as a
-// POST because the process may have no link.
+// serveFinding takes one message that reports what the program does. It comes as a POST because the process may have no
+// link.
 func (c *Copy) serveFinding(w http.ResponseWriter, r *http.Request) {
 	var m link.Message
 	err := json.NewDecoder(http.MaxBytesReader(w, r.Body, maxFinding)).Decode(&m)
-	isFinding := m.Op == link.OpFinding || m.Op == link.OpHazard
-	if err != nil || !isFinding {
+	switch {
+	case err == nil && m.Op == link.OpWrote:
+		c.host.noteWritten(m.What)
+	case err == nil && (m.Op == link.OpFinding || m.Op == link.OpHazard):
+		c.host.input(func() { c.worker.Handle(nil, m) })
+	default:
 		http.Error(w, "this endpoint is internal: botnode uses it to control workers", http.StatusBadRequest)
 		return
 	}
-	c.host.input(func() { c.worker.Handle(nil, m) })
 	w.WriteHeader(http.StatusNoContent)
+}
+
+func (h *Host) noteWritten(path string) {
+	if h.o.NoteWritten != nil {
+		h.o.NoteWritten(path)
+	}
 }
 
 // registerLink calls add, which offers the protocol a new link and reports whether the protocol has taken it. A closed

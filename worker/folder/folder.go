@@ -193,6 +193,9 @@ func (f *Folder) Locate(at *worker.Place) bool { return f.acceptsDeploys() && f.
 // cluster has recorded that the files are unreplicated.
 func (f *Folder) Commit(ctx context.Context) error { return f.replication.Commit(ctx) }
 
+// NoteWritten takes a state file outside of the folder, which the worker's add-on has reported.
+func (f *Folder) NoteWritten(path string) { f.survey.NoteWritten(path) }
+
 // Close stops the replication, and gives up the folder. No call of Open may be running, or follow.
 func (f *Folder) Close() error {
 	f.survey.Close()

@@ -14,7 +14,7 @@ const (
 	// secret if it runs in the node's own process.
 	PathSupervisor = "/botnode/supervisor"
 	// PathAddon is where the add-on of one process opens its link, with the key of its copy. A POST to this path opens
-	// no link, and carries a single OpHazard or OpFinding.
+	// no link, and carries a single OpHazard, OpFinding or OpWrote.
 	PathAddon = "/botnode/addon"
 	// PathOutput is where a supervisor opens a further link for the output of one copy, with the key of that copy.
 	PathOutput = "/botnode/output"
@@ -113,6 +113,8 @@ const (
 	OpUsed = "used"
 	// OpFinding says that the program keeps state which a second process wouldn't share. It is sent once for each Kind.
 	OpFinding = "finding"
+	// OpWrote says that the program keeps state in the file What, which is outside of its working directory.
+	OpWrote = "wrote"
 	// OpPrinted repeats Text, which a listener of Event has printed to Stream. Only a node that keeps output gets it.
 	OpPrinted = "printed"
 )

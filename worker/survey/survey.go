@@ -66,8 +66,9 @@ type Survey struct {
 	proven  proven
 	logged  map[string]bool // the state files that were logged, by full path
 
-	mu   sync.Mutex // guards runs, and the field ended of each
-	runs []*run     // the oldest first; those that have ended stay until the next start
+	mu       sync.Mutex // guards what follows, and the field ended of each run
+	runs     []*run     // the oldest first; those that have ended stay until the next start
+	reported []string   // by NoteWritten, the oldest first
 }
 
 // New returns a survey, which hasn't looked yet.
@@ -104,7 +105,7 @@ func (s *Survey) IsDue(atAnEnd bool) bool {
 func (s *Survey) Look(written []string) {
 	s.noteOtherNodes()
 	s.found = s.look(s.when.seen, written)
-	s.outside = s.outsideFiles(s.when.seen.stateFile)
+	s.outside = s.outsideFiles()
 	s.when.looked(time.Since(s.when.asked))
 }
 

@@ -14,17 +14,33 @@ import (
 // volatile are the folders whose files a plain bot would lose at a reboot too, and those of the kernel.
 var volatile = []string{"/tmp", "/run", "/dev", "/proc", "/sys"}
 
+// maxReported is as many files as one process of the bot reports.
+const maxReported = 1000
+
+// NoteWritten takes the path of a file that the program writes outside of its working directory. It may be called at
+// any time.
+func (s *Survey) NoteWritten(path string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if filepath.IsAbs(path) && !slices.Contains(s.reported, path) {
+		s.reported = append(s.reported[max(0, len(s.reported)+1-maxReported):], filepath.Clean(path))
+	}
+}
+
+func (s *Survey) reportedFiles() []string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.reported)
+}
+
 // outsideFiles returns the state files outside of the bot's folder that exist on this node: those that the cluster
-// knows of, and those that the running copy has surely written. stateFile is the one that its add-on has reported.
-func (s *Survey) outsideFiles(stateFile string) (files []string) {
+// knows of, and those that the running copy has surely written.
+func (s *Survey) outsideFiles() (files []string) {
 	paths := slices.Clone(s.unnamed().Ties.Outside)
 	home := resolve(s.o.Home)
 	elsewhere := append([]string{home, resolve(os.TempDir())}, volatile...)
 	if r, runs := s.newestRun(func(r *run) bool { return !r.isExec }); runs {
-		paths = append(paths, r.openForWriting()...)
-		if stateFile != "" {
-			paths = append(paths, resolve(stateFile))
-		}
+		paths = slices.Concat(paths, r.openForWriting(), s.reportedFiles())
 		elsewhere = append(elsewhere, r.dir)
 	}
 	for _, path := range s.settled() { // a replicated path may be a link to another disk

@@ -14,11 +14,6 @@ const CACHES = /\/node_modules\/(enmap|@joshdb|classic-level|leveldown|rocksdb|@
 /** @type {Set<Kind>} the kinds that have been reported */
 const found = new Set();
 
-/** @param {Kind} kind */
-function isFound(kind) {
-  return found.has(kind);
-}
-
 /**
  * Reports a finding, if it is the first of its kind.
  * @param {Kind} kind
@@ -29,7 +24,7 @@ function reportFinding(kind, what) {
   found.add(kind);
   // The program's processes report a finding even if they never log in, unless the finding is a database: a script that
   // migrates the database and exits keeps nothing from it.
-  link.sendFinding(kind, what, kind !== 'database' && isProgramProcess());
+  link.sendReport({ op: 'finding', kind, what }, kind !== 'database' && isProgramProcess());
 }
 
 /**
@@ -48,4 +43,4 @@ function findCaches() {
   findPackage('cache', CACHES);
 }
 
-module.exports = { findCaches, findPackage, isFound, reportFinding };
+module.exports = { findCaches, findPackage, reportFinding };

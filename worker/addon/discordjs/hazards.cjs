@@ -25,7 +25,7 @@ function reportJobHazard(file) {
 function reportPortHazard(port) {
   reported = true;
   link.sendHazard(`listens on port ${port}`, true);
-  link.sendFinding('port', String(port), true);
+  link.sendReport({ op: 'finding', kind: 'port', what: String(port) }, true);
 }
 
 module.exports = { reportJobHazard, reportPortHazard };

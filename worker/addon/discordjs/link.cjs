@@ -89,16 +89,14 @@ function sendHazard(why, urgent) {
 }
 
 /**
- * Reports a finding, which is state that a second process wouldn't share, now or when the link opens.
- * @param {string} kind
- * @param {string} what
+ * Reports state that the program keeps, now or when the link opens.
+ * @param {{ op: 'finding' | 'wrote', kind?: string, what: string }} message
  * @param {boolean} urgent report it even if this process never opens a link
  */
-function sendFinding(kind, what, urgent) {
-  const message = { op: 'finding', kind, what };
+function sendReport(message, urgent) {
   if (socket) send(message);
   else if (urgent) post(message);
-  else unsent.set(kind, message);
+  else unsent.set(message.kind ?? message.what, message);
 }
 
 /**
@@ -200,4 +198,4 @@ function keyOfProcess() {
   return ownKey;
 }
 
-module.exports = { connect, end, isOpen, keyOfProcess, open, orders, say, send, sendFinding, sendHazard };
+module.exports = { connect, end, isOpen, keyOfProcess, open, orders, say, send, sendHazard, sendReport };

@@ -1,15 +1,25 @@
 // Watches the program's calls of node:fs to find a state file: a file that the program has read or looked for, and
 // later writes. If a second process of the bot ran at the same time, it would overwrite such a file with what it read
-// at its own start. The first state file is reported to the node, which warns the operator.
+// at its own start. The first state file is reported to the node, which warns the operator. So is each one outside of
+// the bot's folder: the bot must not start on a node that lacks it.
 'use strict';
 
 const fs = require('node:fs');
+const os = require('node:os');
 const path = require('node:path');
 const { fileURLToPath } = require('node:url');
-const { isFound, reportFinding } = require('./findings.cjs');
+const { isProgramProcess } = require('./caller.cjs');
+const { reportFinding } = require('./findings.cjs');
+const link = require('./link.cjs');
 
 /** Once this many paths are remembered, no more are added, and every file counts as read. */
 const MAX_FILES = 10_000;
+
+/** The most files outside of the bot's folder that a process reports. */
+const MAX_OUTSIDE = 1000;
+
+/** @type {Set<string>} those that have been reported */
+const outside = new Set();
 
 /**
  * How the program has looked at a path: it has read a file, checked whether a file exists, or listed a folder.
@@ -21,6 +31,9 @@ const seen = new Map();
 
 /** The bot's folder is the working directory at the start of the process. */
 const BOT_FOLDER = `${workingDirectory()}/`;
+
+/** Files in these folders are not reported as being outside: temporary files would use up MAX_OUTSIDE. */
+const NOT_OUTSIDE = [BOT_FOLDER, `${os.tmpdir()}/`];
 
 /** For each kind of rule in notstate.txt, one expression that matches any of its patterns. */
 const RULES = readRules();
@@ -130,7 +143,17 @@ function write(given, appends) {
   // Any JSON file may have been read: require and import read it by its real path, and look for it without fs.
   const mayBeRead = file.endsWith('.json') || seen.get(path.dirname(file)) === 'listed' || seen.size >= MAX_FILES;
   const mayOverwriteWhatWasRead = mayBeRead && !appends;
-  if (seen.has(file) || mayOverwriteWhatWasRead) reportFinding('state_file', file);
+  if (!seen.has(file) && !mayOverwriteWhatWasRead) return;
+  reportFinding('state_file', file);
+  reportIfOutside(withoutLinks(file));
+}
+
+/** @param {string} file a state file's path, without symbolic links */
+function reportIfOutside(file) {
+  if (outside.has(file) || outside.size >= MAX_OUTSIDE) return;
+  if (NOT_OUTSIDE.some((folder) => file.startsWith(folder))) return;
+  outside.add(file);
+  link.sendReport({ op: 'wrote', what: file }, isProgramProcess());
 }
 
 /**
@@ -180,7 +203,7 @@ function watch(owner, name, note) {
   owner[name] = new Proxy(owner[name], {
     apply(original, self, args) {
       try {
-        if (!isFound('state_file')) note(args[0], args[1], args[2]);
+        note(args[0], args[1], args[2]);
       } catch {
         // The original function reports a bad argument itself, and also a working directory that is gone.
       }

@@ -53,6 +53,7 @@ class Node:
         self.messages = asyncio.Queue()  # of the link, after the hello
         self.hazards = []
         self.findings = []  # each a kind, and what it names
+        self.outside = []  # the files outside of the program's folder
         self.final = set()  # the events that must not run again
         self.works = {}  # what was last said of each of them
         self.timers = asyncio.Queue()  # how soon they are due
@@ -140,6 +141,8 @@ class Node:
             report = await request.json()
             if report["op"] == "finding":
                 self.findings.append((report["kind"], report["what"]))
+            elif report["op"] == "wrote":
+                self.outside.append(report["what"])
             else:
                 self.hazards.append(report)
             return web.Response(status=204)

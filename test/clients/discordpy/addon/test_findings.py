@@ -47,6 +47,16 @@ class Findings(WithNode):
             "os.listdir(); open('guild', 'w')": "{}/guild",
         })
 
+    async def test_each_state_file_outside_of_the_folder_is_reported_once(self):
+        with tempfile.TemporaryDirectory(dir="/var/tmp") as outside:
+            await self.run_code("; ".join([
+                "open('a.json', 'r+')", "sqlite3.connect('a.db')", f"os.chdir({outside!r})",
+                "os.path.exists('b')", "open('b', 'w')", "open('b', 'w')", "open('c', 'w')",
+                "sqlite3.connect('d.db').close()", "sqlite3.connect('file:c?mode=ro', uri=True)",
+            ]))
+            self.assertEqual(await soon(self.exit), 0)
+            self.assertEqual(self.node.outside, [os.path.realpath(f"{outside}/{name}") for name in ("b", "d.db")])
+
     async def test_databases(self):
         server = socket.create_server(("127.0.0.1", 0))
         self.addCleanup(server.close)

@@ -10,7 +10,7 @@ from __future__ import annotations
 import os
 import sys
 
-from . import reports
+from . import reports, statefiles
 
 TYPE_CHECKING = False  # importing typing would slow the start of every Python process
 if TYPE_CHECKING:
@@ -88,8 +88,11 @@ def _connect_sqlite(database: Any) -> None:
         from urllib.parse import unquote  # imported late, since it would slow the start of every Python process
         file = unquote(file)
     is_temporary = (file in ("", ":memory:")) or ("mode=memory" in options)
-    if not is_temporary:
-        reports.finding(reports.DATABASE, os.path.abspath(file))
+    if is_temporary:
+        return
+    reports.finding(reports.DATABASE, os.path.abspath(file))
+    if "mode=ro" not in options:  # the node would miss a database that is open only during a command
+        statefiles.report_if_outside(file)
 
 
 AUDIT_EVENTS: dict[str, Callable[..., None]] = {

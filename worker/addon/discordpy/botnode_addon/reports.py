@@ -28,6 +28,10 @@ _RUN = os.urandom(4).hex()
 # The kinds of finding that aren't reported any more: the node has got one, or has no use for them.
 closed_kinds: set[str] = set()
 
+# The most files outside of the bot's folder that a process reports, and those that it has reported.
+MAX_OUTSIDE = 1000
+_outside: set[str] = set()
+
 _hazard_reported: set[str] = set()  # the names of processes, since a child of fork has to report its own
 
 
@@ -59,6 +63,15 @@ def finding(kind: str, what: str) -> None:
     closed_kinds.add(kind)  # before the post, whose imports open files and so may come here again
     if not _post(op="finding", kind=kind, what=what):
         closed_kinds.discard(kind)
+
+
+def wrote(file: str) -> None:
+    """Reports a state file outside of the bot's folder, once. If the report fails, the next call tries again."""
+    if (file in _outside) or (len(_outside) >= MAX_OUTSIDE):
+        return
+    _outside.add(file)
+    if not _post(op="wrote", what=file):
+        _outside.discard(file)
 
 
 def _post(**message: object) -> bool:

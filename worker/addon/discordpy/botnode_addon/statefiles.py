@@ -1,7 +1,8 @@
 """Finds a state file: a file that the program has read or looked for, and later writes.
 
 If a second process of the bot ran at the same time, it would overwrite such a file with what it read at its own start.
-The first state file is reported to the node, which warns the operator.
+The first state file is reported to the node, which warns the operator. So is each one outside of the bot's folder: the
+bot must not start on a node that lacks it.
 """
 
 from __future__ import annotations
@@ -52,6 +53,8 @@ def _working_directory() -> str:
 _RULES = _read_rules()
 # The bot's folder is the working directory at the start of the process.
 _BOT_FOLDER = _working_directory() + "/"
+# Files in these folders are not reported as being outside: temporary files would use up reports.MAX_OUTSIDE.
+_NOT_OUTSIDE = (_BOT_FOLDER, os.path.join(os.environ.get("TMPDIR") or "/tmp", ""))
 
 
 def _matches_rule(kind: str, name: str) -> bool:
@@ -113,8 +116,8 @@ def _watch_checks(owner: Any, *names: str) -> None:
 
 
 def _resolve(path: Any) -> str:
-    """Returns an absolute path. Returns "" for a file descriptor, and once a state file has been reported."""
-    if isinstance(path, int) or (reports.STATE_FILE in reports.closed_kinds):
+    """Returns an absolute path. Returns "" for a file descriptor."""
+    if isinstance(path, int):
         return ""
     return str(os.path.abspath(os.fsdecode(path)))
 
@@ -145,6 +148,14 @@ def _write(path: Any, appends: bool = False) -> None:
     is_read_and_written = (file in _seen) or may_overwrite_what_was_read
     if is_read_and_written and may_be_state(file):
         reports.finding(reports.STATE_FILE, file)
+        report_if_outside(file)
+
+
+def report_if_outside(file: str) -> None:
+    """Reports a state file, if it is outside of the bot's folder."""
+    file = os.path.realpath(file)
+    if not file.startswith(_NOT_OUTSIDE):
+        reports.wrote(file)
 
 
 def _open(path: Any, mode: object, flags: int) -> None:
