@@ -24,7 +24,7 @@ func TestDeadLetters(t *testing.T) {
 	b.shows(`[data-group] .count`, "23", "1")
 	// A message replaces the one before, so all are collected.
 	eval[bool](b, `window.told = '', new MutationObserver(() => (told += said.textContent))
-		.observe(said, { childList: true }), true`)
+		.observe(said, { childList: true, characterData: true, subtree: true }), true`)
 	b.says(`[data-error]`, "asked to fail")
 	b.says(`[data-error] details pre`, "(*talker).talk")
 	b.look("errors")

@@ -27,8 +27,7 @@ export async function act(method, to, body, done, watch) {
     say(done)
     return true
   } catch (error) {
-    const { message, hint } = /** @type {Error & { hint?: string }} */ (error)
-    say(message + (hint ? `: ${hint}` : ''), true)
+    say(/** @type {Error} */ (error).message, true)
     return false
   }
 }

@@ -4,8 +4,8 @@
 // Refused is an error response of the API.
 export class Refused extends Error {
   constructor(status, e) {
-    super(e?.message ?? `the node responded with HTTP ${status}`)
-    Object.assign(this, { status, code: e?.code, hint: e?.hint })
+    super(e ? e.message + (e.hint ? `: ${e.hint}` : '') : `the node responded with HTTP ${status}`)
+    Object.assign(this, { status, code: e?.code })
   }
 }
 
@@ -80,7 +80,7 @@ export function polled(read, every = (overview) => 1) {
       Object.assign(mine, { busy: true, changes })
       read(...args)
         .then((value) => Object.assign(mine, { value, error: undefined, status: undefined }))
-        .catch((e) => Object.assign(mine, { error: e.message + (e.hint ? `: ${e.hint}` : ''), status: e.status }))
+        .catch((e) => Object.assign(mine, { error: e.message, status: e.status }))
         .then(() => {
           mine.asked = mine.shown // or a slow answer would be followed by the next request at once
           mine.busy = false

@@ -92,7 +92,8 @@ export function ask(question, detail, yes) {
 }
 
 // withCode shows as code what a message has between backticks.
-export const withCode = (text) => text.split(/`([^`]+)`/).map((part, i) => (i % 2 ? h('code', {}, part) : part))
+export const withCode = (text, code = (part) => h('code', {}, part)) =>
+  text.split(/`([^`]+)`/).map((part, i) => (i % 2 ? code(part) : part))
 
 let quiet
 // say shows the outcome of the user's action.

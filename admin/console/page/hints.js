@@ -1,5 +1,5 @@
 // Commands for the terminal, each with a button that copies it.
-import { h, say } from './dom.js'
+import { h, say, withCode } from './dom.js'
 
 /** @param {string} text */
 export async function copy(text) {
@@ -32,5 +32,5 @@ const quoted = (text) => (/^botnode (?!join$)/.test(text) ? command(text) : h('c
  */
 export function hint(text) {
   if (/^botnode [^,;:()]*$/.test(text)) return command(text)
-  return text.split(/`([^`]+)`/).map((part, i) => (i % 2 ? quoted(part) : part))
+  return withCode(text, quoted)
 }

@@ -65,8 +65,7 @@ export async function post(url) {
   try {
     return (await request('POST', url, null, bulkPatience)).value
   } catch (e) {
-    const { message, hint } = /** @type {Error & { hint?: string }} */ (e)
-    say(hint ? `${message}: ${hint}` : message, true)
+    say(/** @type {Error} */ (e).message, true)
   } finally {
     refresh()
   }

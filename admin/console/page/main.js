@@ -133,7 +133,7 @@ function login(why) {
       await request('POST', '/session', { token: e.target.token.value.trim() })
       begin()
     } catch (err) {
-      say(err.message + (err.hint ? `: ${err.hint}` : ''), true)
+      say(err.message, true)
     }
   }
   show(main, h('form', { key: 'login', class: 'login', onsubmit },

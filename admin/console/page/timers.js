@@ -1,28 +1,21 @@
 // @ts-nocheck: older than the checks of tools/lint-js
 // Functions that are to run at a time.
-import { ask, h, say } from './dom.js'
-import { items, may, path, polled, refresh, request } from './api.js'
+import { act } from './act.js'
+import { ask, h } from './dom.js'
+import { items, may, path, polled, refresh } from './api.js'
 import { guildLink } from './parts.js'
 import { full, plural, since } from './text.js'
 
 const page = 50
 const next = polled(async (bot) => (await items(path`/timers?limit=${page}&bot=${bot}`)).list)
 
-async function act(method, to, done) {
-  try {
-    await request(method, to)
-    refresh()
-    say(done)
-  } catch (e) {
-    say(e.message + (e.hint ? `: ${e.hint}` : ''), true)
-  }
-}
+const send = async (method, to, done) => (await act(method, to, null, done)) && refresh()
 
-const run = (t) => act('POST', path`/timers/${t.function}/${t.key}/run?bot=${t.bot}`, `${t.function} runs`)
+const run = (t) => send('POST', path`/timers/${t.function}/${t.key}/run?bot=${t.bot}`, `${t.function} runs`)
 
 async function cancel(t) {
   if (await ask(`Cancel this timer of ${t.function}?`, 'It won\'t run. This can\'t be undone.', 'Cancel the timer')) {
-    act('DELETE', path`/timers/${t.function}/${t.key}?bot=${t.bot}`, 'Cancelled')
+    send('DELETE', path`/timers/${t.function}/${t.key}?bot=${t.bot}`, 'Cancelled')
   }
 }
 
