@@ -1,4 +1,4 @@
-// The entry point of botnode's add-on for discord.js 14. botnode has Node.js or Bun load this file before the bot's own
+// The entry point of botnode's add-on for discord.js. botnode has Node.js or Bun load this file before the bot's own
 // code, through NODE_OPTIONS or BUN_OPTIONS. The add-on points discord.js at the botnode node in place of Discord, and
 // tells the node when each event has been handled. worker/link/link.go has the messages.
 //
@@ -7,12 +7,15 @@
 // loads it, since the program decides which installed copy of discord.js is loaded, and whether any is.
 'use strict';
 
+const path = require('node:path');
+
 // With --permission, Node.js lets a program read this file, since it is preloaded, but none beside it.
-const FOLDER = require('node:path').dirname(__dirname);
+const FOLDER = path.dirname(__dirname);
 if (/** @type {any} */ (process).permission?.has('fs.read', `${FOLDER}/notstate.txt`) === false) {
   throw new Error(`add --allow-fs-read=${FOLDER} to the bot's command, so that botnode's add-on can load`);
 }
 
+const { isModuleNamespaceObject } = require('node:util').types;
 const { url, isExec, isSpreadChild } = require('./environment.cjs');
 
 const modules = /** @type {any} */ (require('node:module')).prototype;
@@ -45,8 +48,38 @@ function watchModules() {
   const load = modules.load;
   modules.load = function (/** @type {string} */ file) {
     load.call(this, file);
-    hook(file.replaceAll('\\', '/'), this.exports);
+    if (!isModuleNamespaceObject(this.exports)) hook(file.replaceAll('\\', '/'), this.exports);
   };
+}
+
+/** Reports whether the program would get a discord.js that is an ES module, as 15 is. */
+function usesESModule() {
+  try {
+    const entry = require.resolve('discord.js', { paths: [path.dirname(process.argv[1] ?? '.'), process.cwd()] });
+    const manifest = require('node:fs').readFileSync(path.join(entry, '../../package.json'), 'utf8');
+    return JSON.parse(manifest).type === 'module';
+  } catch {
+    return false; // it isn't installed there
+  }
+}
+
+/**
+ * Has a discord.js that is an ES module hook itself, at the end of its index. A hook for loading changes how Node.js
+ * loads all modules, so other programs don't get one.
+ */
+function watchESModule() {
+  const hooks = JSON.stringify(require('node:url').pathToFileURL(`${__dirname}/library.cjs`));
+  const ending = `
+    import * as botnodeLibrary from './index.js';
+    import botnodeHooks from ${hooks};
+    botnodeHooks.hookLibrary(botnodeLibrary, import.meta.filename);`;
+  /** @type {any} */ (require('node:module')).registerHooks?.({ // Node.js has it from 22.15 on
+    load(/** @type {string} */ address, /** @type {object} */ context, /** @type {Function} */ load) {
+      const loaded = load(address, context);
+      const isLibrary = loaded.format === 'module' && address.endsWith(LIBRARY);
+      return isLibrary ? { ...loaded, source: `${loaded.source}${ending}` } : loaded;
+    },
+  });
 }
 
 /**
@@ -85,6 +118,7 @@ if (url) { // otherwise botnode hasn't started this process
   require('./fetch.cjs').hookFetch();
   if (process.versions.bun) watchModulesOfBun();
   else watchModules();
+  if (!process.versions.bun && usesESModule()) watchESModule();
   const isMain = require('./caller.cjs').isProgramProcess() && require('node:worker_threads').isMainThread;
   if (isMain && !isExec) require('./loading.cjs').watchProgram();
 }

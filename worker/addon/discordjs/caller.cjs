@@ -9,6 +9,7 @@ const BETWEEN = [
   '', '[native code]', 'node:events', 'node:domain',
   ...['caller', 'sigterm', 'timers', 'waits'].map((name) => `${__dirname}/${name}.cjs`),
 ];
+const EMITTER_OF_15 = '/@vladfrangu/async_event_emitter/';
 
 /** How many frames of a stack lead from a hook to the code that calls `new Promise`. */
 const PROMISE_DEPTH = 11;
@@ -35,7 +36,7 @@ function callSites(depth) {
  */
 function caller(depth = 10) {
   const files = callSites(depth + 1).map((site) => site.getFileName() ?? '');
-  const found = files.find((file) => !BETWEEN.includes(file)) ?? '';
+  const found = files.find((file) => !BETWEEN.includes(file) && !file.includes(EMITTER_OF_15)) ?? '';
   return found.startsWith('node:') || found.startsWith(__dirname) ? '' : found;
 }
 

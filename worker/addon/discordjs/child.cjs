@@ -13,7 +13,10 @@ const link = require('./link.cjs');
  * @returns {{ shards?: number[], total_shards?: number }}
  */
 function shardsOf(client) {
-  const { shards, shardCount } = client.options ?? {};
+  const isSetIn15 = client.options?.ws?.shardIds;
+  const { shards, shardCount } = isSetIn15
+    ? { shards: client.ws.getShardIds(), shardCount: client.ws.getShardCount() }
+    : client.options ?? {};
   if (!Array.isArray(shards) || !shards.every(Number.isInteger) || !Number.isInteger(shardCount)) return {};
   const hasManager = Boolean(client.shard || process.env.CLUSTER_MANAGER);
   return hasManager || shards.length < shardCount ? { shards, total_shards: shardCount } : {};

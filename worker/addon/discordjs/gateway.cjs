@@ -13,8 +13,9 @@ const { RunningEvent, quit } = require('./events.cjs');
 const { dispatchMessage } = require('./fetched.cjs');
 const { keep } = require('./held.cjs');
 const link = require('./link.cjs');
-const { exposeEmitHook, withhold } = require('./listeners.cjs');
+const { emitWithLibrary, exposeEmitHook, withhold } = require('./listeners.cjs');
 const { watchStart } = require('./loading.cjs');
+const { isLike15 } = require('./names.cjs');
 const { runPaced } = require('./pace.cjs');
 const { Readiness } = require('./ready.cjs');
 const { replay } = require('./replay.cjs');
@@ -41,7 +42,7 @@ const { asRequest, outsideWork } = require('./work.cjs');
 /** The type of an interaction. */
 const AUTOCOMPLETION = 4;
 
-/** @type {WeakMap<object, Feed>} by the WebSocketManager of each client */
+/** @type {WeakMap<object, Feed>} by client */
 const feeds = new WeakMap();
 
 /** Receives the events of all shards of one client. */
@@ -152,6 +153,7 @@ function watchLogout(manager, feed) {
       quit();
       feed.readiness.loggedOut();
     }
+    manager.destroyed ??= true; // 15 has no such field, and no second login
     return destroy.apply(manager, args);
   };
 }
@@ -195,46 +197,98 @@ function ignoreLateHeartbeatAnswers(shard) {
 }
 
 /**
+ * Makes the Feed of a client that is about to connect, and returns a function that gives it a packet.
+ * @param {any} client
+ * @param {any} connections the client's WebSocketManager of `@discordjs/ws`
+ * @param {import('./link.cjs').Welcome} welcome
+ * @returns {Feed['receive']}
+ */
+function attachFeed(client, connections, welcome) {
+  // The node doesn't limit the rate of IDENTIFY, so discord.js needn't wait between shards. And the node answers an
+  // IDENTIFY late if the cluster first has to reconnect with new intents, so there is no timeout.
+  connections.options.buildIdentifyThrottler = () => ({ waitForIdentify: async () => {} });
+  connections.options.readyTimeout = null;
+  connections.on('hello', (/** @type {any} */ shard) => // 14 passes an object, and 15 the id
+    ignoreLateHeartbeatAnswers(connections.strategy?.shards?.get(shard.shardId ?? shard)));
+  exposeEmitHook(client);
+  const feed = new Feed(client, welcome);
+  feeds.set(client, feed);
+  watchLogout(client.ws, feed);
+  watchWaits(client);
+  watchWaits(client.ws);
+  return (packet, dispatch) =>
+    feed.receive(packet, packet.t === 'MESSAGE_CREATE' ? () => dispatchMessage(client, packet.d, dispatch) : dispatch);
+}
+
+/**
+ * In discord.js 14, `client.ws` makes the connections at the login, and listens to them.
+ * @param {any} managers the prototype of WebSocketManager
+ * @param {() => import('./link.cjs').Welcome} welcome
+ */
+function hookConnectionsOf14(managers, welcome) {
+  const { attachEvents, triggerClientReady } = managers;
+  managers.attachEvents = function () {
+    attachEvents.call(this);
+    const connections = this._ws;
+    const receive = attachFeed(this.client, connections, welcome());
+    const emit = connections.emit;
+    connections.emit = (/** @type {string} */ name, /** @type {any[]} */ ...args) => {
+      if (name !== 'dispatch') return emit.call(connections, name, ...args);
+      receive(args[0].data, () => emit.call(connections, name, ...args));
+      return true;
+    };
+  };
+  managers.triggerClientReady = function () {
+    feeds.get(this.client)?.readiness.libraryReady(() => triggerClientReady.call(this));
+  };
+}
+
+/**
+ * In discord.js 15, `client.ws` is the connections, and the client listens to them beside the program.
+ * @param {any} clients the prototype of Client
+ * @param {() => import('./link.cjs').Welcome} welcome
+ */
+function hookConnectionsOf15(clients, welcome) {
+  const { _attachEvents: attachEvents, _triggerClientReady: triggerClientReady } = clients;
+  clients._attachEvents = function () {
+    attachEvents.call(this);
+    const { ws } = this;
+    const { connect, emit } = ws;
+    const [handlePacket] = ws.listeners('dispatch');
+    /** @type {Feed['receive']} */
+    let receive;
+    /** @type {WeakSet<object>} a packet is emitted once more, for the program's listeners alone */
+    const received = new WeakSet();
+    ws.off('dispatch', handlePacket);
+    ws.connect = (/** @type {unknown[]} */ ...args) => {
+      receive ??= attachFeed(this, ws, welcome());
+      return connect.apply(ws, args);
+    };
+    ws.emit = (/** @type {string} */ name, /** @type {any[]} */ ...args) => {
+      if (name !== 'dispatch' || received.has(args[0])) return emit.call(ws, name, ...args);
+      received.add(args[0]);
+      receive(args[0], () => emitWithLibrary(handlePacket, { emitter: ws, name, args }));
+      return true;
+    };
+  };
+  clients._triggerClientReady = function () {
+    feeds.get(this)?.readiness.libraryReady(() => triggerClientReady.call(this));
+  };
+}
+
+/**
  * Puts a Feed between each client and its connections.
  * @param {any} library the exports of discord.js
  * @param {() => import('./link.cjs').Welcome} welcome returns the node's settings, once the link to it is open
  */
-function hookGateway({ Client, Collector, GuildMemberManager, WebSocketManager: { prototype } }, welcome) {
-  const { attachEvents, triggerClientReady } = prototype;
+function hookGateway(library, welcome) {
+  const { Client, Collector, GuildMemberManager, WebSocketManager } = library;
   watchExits();
   watchLogin(Client.prototype);
   watchCollectors(Collector.prototype);
   watchMemberRequests(GuildMemberManager.prototype);
-
-  prototype.attachEvents = function () {
-    attachEvents.call(this);
-    const connections = this._ws;
-    // The node doesn't limit the rate of IDENTIFY, so discord.js needn't wait between shards. And the node answers an
-    // IDENTIFY late if the cluster first has to reconnect with new intents, so there is no timeout.
-    connections.options.buildIdentifyThrottler = () => ({ waitForIdentify: async () => {} });
-    connections.options.readyTimeout = null;
-    connections.on('hello', (/** @type {{ shardId: number }} */ { shardId }) =>
-      ignoreLateHeartbeatAnswers(connections.strategy?.shards?.get(shardId)));
-    exposeEmitHook(this.client);
-    const feed = new Feed(this.client, welcome());
-    feeds.set(this, feed);
-    watchLogout(this, feed);
-    watchWaits(this.client);
-    watchWaits(this);
-    const emit = connections.emit;
-    connections.emit = (/** @type {string} */ name, /** @type {any[]} */ ...args) => {
-      if (name !== 'dispatch') return emit.call(connections, name, ...args);
-      const packet = args[0].data;
-      const dispatch = () => emit.call(connections, name, ...args);
-      const isMessage = packet.t === 'MESSAGE_CREATE';
-      feed.receive(packet, isMessage ? () => dispatchMessage(this.client, packet.d, dispatch) : dispatch);
-      return true;
-    };
-  };
-
-  prototype.triggerClientReady = function () {
-    feeds.get(this)?.readiness.libraryReady(() => triggerClientReady.call(this));
-  };
+  if (isLike15(library)) hookConnectionsOf15(Client.prototype, welcome);
+  else hookConnectionsOf14(WebSocketManager.prototype, welcome);
 }
 
 module.exports = { hookGateway };

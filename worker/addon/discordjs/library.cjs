@@ -18,8 +18,9 @@ const { eventKey } = require('./reruns.cjs');
 const { hookRest } = require('./rest.cjs');
 const { checkLogin } = require('./tokens.cjs');
 
-/** The major version that the add-on is tested with. */
+/** The oldest major version that the add-on fits, and the newest. */
 const MAJOR = 14;
+const NEWEST_MAJOR = 15;
 
 /**
  * Makes Client.login wait for the link to the node, and log in with the key.
@@ -104,7 +105,7 @@ function markNonces({ MessagePayload }) {
  */
 function findWarnings(library, name) {
   const warnings = [];
-  if (parseInt(library.version, 10) > MAJOR) {
+  if (parseInt(library.version, 10) > NEWEST_MAJOR) {
     warnings.push(`${name} is untested: if the bot misbehaves, install ${MAJOR}.x or upgrade botnode`);
   }
   const lacks = findLacking(library);

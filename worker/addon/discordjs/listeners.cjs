@@ -5,6 +5,7 @@
 
 const { EventEmitter, captureRejectionSymbol, errorMonitor } = require('node:events');
 const { count, current } = require('./events.cjs');
+const { isLike15 } = require('./names.cjs');
 const { isWait, reportUsed } = require('./used.cjs');
 
 /** @typedef {{ emitter: EventEmitter, name: string | symbol, args: any[] }} Call one call of emit */
@@ -94,11 +95,26 @@ function callListeners(event, listeners, call) {
 }
 
 /**
+ * Makes a call of emit whose first listener is the one with which discord.js 15 itself handles an event. Unlike the
+ * program's listeners, that one is never withheld.
+ * @param {(...args: any[]) => Promise<void>} first
+ * @param {Call} call
+ */
+function emitWithLibrary(first, call) {
+  const { emitter, name, args } = call;
+  const event = current();
+  if (event?.open && !withheld) return callListeners(event, [first, ...emitter.rawListeners(name)], call);
+  first(...args).catch(withheld ? () => count('failed') : (error) => emitAsError(call, error));
+  emitter.emit(name, ...args);
+}
+
+/**
  * Replaces emit for a class of discord.js. The emit of Node.js drops the promises that listeners return.
  * @param {{ prototype: EventEmitter }} emitters
  * @param {Rejected} rejected
  */
 function hookEmit({ prototype }, rejected) {
+  const inherited = Object.getPrototypeOf(prototype);
   Object.defineProperty(prototype, REJECTED, { value: rejected });
   /** @type {(this: EventEmitter, name: string | symbol, ...args: any[]) => boolean} */
   prototype.emit = function (name, ...args) {
@@ -108,7 +124,7 @@ function hookEmit({ prototype }, rejected) {
     }
     if (name === 'collect' && isWait(this)) reportUsed(current());
     const event = this.listenerCount(name) > 0 ? current() : undefined;
-    if (!event?.open) return EventEmitter.prototype.emit.call(this, name, ...args);
+    if (!event?.open) return inherited.emit.call(this, name, ...args);
     if (name === 'error') this.emit(errorMonitor, ...args);
     callListeners(event, this.rawListeners(name), { emitter: this, name, args });
     return true;
@@ -120,9 +136,10 @@ function hookEmit({ prototype }, rejected) {
  * @param {any} library the exports of discord.js
  */
 function hookListeners(library) {
+  const ofOthers = isLike15(library) ? emitAsError : leaveUnhandled;
   hookEmit(library.Client, emitAsError);
-  hookEmit(library.WebSocketManager, leaveUnhandled);
-  hookEmit(library.Collector, leaveUnhandled);
+  hookEmit(library.WebSocketManager, ofOthers);
+  hookEmit(library.Collector, ofOthers);
 }
 
 /**
@@ -134,4 +151,4 @@ function exposeEmitHook(client) {
   if (client.emit === new EventEmitter({ captureRejections: true }).emit) Reflect.deleteProperty(client, 'emit');
 }
 
-module.exports = { callListeners, exposeEmitHook, hookListeners, withhold };
+module.exports = { callListeners, emitWithLibrary, exposeEmitHook, hookListeners, withhold };

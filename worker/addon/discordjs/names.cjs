@@ -6,21 +6,31 @@
 
 /** Without any one of these, the add-on can't tell when an event is finished. */
 const NEEDED = [
-  'WebSocketManager.attachEvents',
-  'WebSocketManager.triggerClientReady',
   'WebSocketManager.destroy',
   'Client.login',
   'Client.emit',
   'Collector.emit',
   'REST.request',
   'REST.setToken',
+  'ws in Client',
+  'rest in Client',
+];
+const NEEDED_IN_14 = [
+  'WebSocketManager.attachEvents',
+  'WebSocketManager.triggerClientReady',
   '_ws in WebSocketManager',
   'Dispatch in WebSocketManager',
   'client in WebSocketManager',
   'shards in WebSocketManager',
-  'ws in Client',
-  'rest in Client',
 ];
+const NEEDED_IN_15 = [
+  'Client._addListener',
+  'Client._handlePacket',
+  'Client._triggerClientReady',
+  'WebSocketManager.getShardIds',
+];
+/** The WANTED names that 15 has dropped, and for which the add-on has no use there. */
+const ONLY_IN_14 = ['Events.ShardReady', 'destroyed in WebSocketManager'];
 
 /** The names that the add-on can do without, grouped by what happens if one is missing. */
 const WANTED = {
@@ -67,11 +77,19 @@ function has(library, name) {
 }
 
 /**
+ * Reports whether a client listens to its connections itself, as in 15. In 14, a WebSocketManager of discord.js does.
+ * @param {any} library
+ */
+function isLike15(library) {
+  return has(library, 'Client._attachEvents');
+}
+
+/**
  * Returns the first of the NEEDED names that discord.js lacks, or undefined.
  * @param {any} library
  */
 function findLacking(library) {
-  return NEEDED.find((name) => !has(library, name));
+  return [...(isLike15(library) ? NEEDED_IN_15 : NEEDED_IN_14), ...NEEDED].find((name) => !has(library, name));
 }
 
 /**
@@ -79,8 +97,9 @@ function findLacking(library) {
  * @param {any} library
  */
 function findLimits(library) {
+  const needless = isLike15(library) ? ONLY_IN_14 : [];
   return Object.entries(WANTED).flatMap(([effect, names]) =>
-    names.filter((name) => !has(library, name)).map((name) => `${name}, so ${effect}`));
+    names.filter((name) => !needless.includes(name) && !has(library, name)).map((name) => `${name}, so ${effect}`));
 }
 
-module.exports = { findLacking, findLimits };
+module.exports = { findLacking, findLimits, isLike15 };

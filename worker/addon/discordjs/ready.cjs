@@ -121,14 +121,15 @@ class Readiness {
    */
   #hookEmit() {
     const client = this.#client;
-    // Under a ShardingManager, the first listener of shardReady is that of discord.js, which tells the manager. It
+    // Under a ShardingManager, the first listener of this event is that of discord.js, which tells the manager. It
     // can't be put off, since the manager starts the next shard only after that.
-    const [tellManager] = this.#putOff && client.shard ? client.listeners('shardReady') : [];
-    if (tellManager) client.off('shardReady', tellManager);
+    const told = client.ws.getShardIds ? 'clientReady' : 'shardReady'; // in 15, and in 14
+    const [tellManager] = this.#putOff && client.shard ? client.listeners(told) : [];
+    if (tellManager) client.off(told, tellManager);
     const emit = client.emit;
     client.emit = (/** @type {string} */ name, /** @type {unknown[]} */ ...args) => {
       if (!START.has(name)) return emit.call(client, name, ...args);
-      if (name === 'shardReady') tellManager?.();
+      if (name === told) tellManager?.();
       const call = () => emit.call(client, name, ...args);
       if (!this.#putOff) return joinStart(call);
       this.#putOff.push(call);
@@ -151,7 +152,8 @@ class Readiness {
 
   /** @returns {number[]} */
   #shards() {
-    return [...this.#client.ws.shards.keys()];
+    const { ws } = this.#client;
+    return ws.getShardIds?.() ?? [...ws.shards.keys()];
   }
 
   #reportStandby() {

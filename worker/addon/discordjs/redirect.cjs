@@ -117,9 +117,9 @@ function warnIfUnhooked(path, userAgent = '') {
   if ('botnode' in globalThis || !path.endsWith('/gateway/bot')) return false;
   const version = / discord\.js\/(\d[\w.-]*)/.exec(userAgent)?.[1];
   if (!version) return false;
-  say("the add-on can't hook a discord.js that is in a bundle or is an ES module: " +
-    'use version 14, and bundle with --packages=external');
-  if (!isExec) open({ library: `discord.js ${version}`, lacks: 'separate CommonJS files' });
+  say("the add-on can't hook a discord.js that is in a bundle, nor version 15 outside of Node.js: " +
+    'bundle with --packages=external');
+  if (!isExec) open({ library: `discord.js ${version}`, lacks: 'separate files' });
   return true;
 }
 

@@ -13,7 +13,7 @@ const { addWait, isWait } = require('./used.cjs');
 const { noteWaitForEvent } = require('./work.cjs');
 
 /** @typedef {import('node:events').EventEmitter} Emitter */
-/** @typedef {(this: Emitter, name: string | symbol, listener: (...args: any[]) => void) => Emitter} AddListener */
+/** @typedef {(this: Emitter, name: Name, listener: (...args: any[]) => void, ...more: any[]) => Emitter} AddListener */
 /** @typedef {string | symbol} Name */
 /**
  * A listener that an event has added. It is brief if it belongs to a collector, or was added with `once`.
@@ -22,10 +22,11 @@ const { noteWaitForEvent } = require('./work.cjs');
 
 /** The events with which a user answers. Code that adds a listener for one of them waits for a user. */
 const ANSWERS = /^(?:interactionCreate|messageCreate|messageReaction|messagePollVote|voiceStateUpdate)/;
-/** The events of a client that aren't events of Discord. */
-const NO_EVENT = /^(?:ready|clientReady|shard.*|error|warn|debug|invalidated)$/;
+/** The events of a client, and of its WebSocketManager, that aren't events of Discord. */
+const NO_EVENT =
+  /^(?:ready|clientReady|shard.*|error|socketError|warn|debug|invalidated|closed|hello|heartbeat|resumed)$/;
 /** How many frames of a stack are needed to get from the function caller to the code that adds a listener. */
-const DEPTH = 5;
+const DEPTH = 6;
 
 /** @type {Map<Emitter, Listeners>} */
 const emitters = new Map();
@@ -108,21 +109,30 @@ class Listeners {
 }
 
 /**
+ * Returns the methods through which all listeners are added: one in the emitters of discord.js 15, and otherwise those
+ * of Node.js, whose `once` calls `on`.
+ * @param {object} emitter
+ */
+function addingMethods(emitter) {
+  return '_addListener' in emitter ? ['_addListener'] : ['on', 'addListener', 'prependListener'];
+}
+
+/**
  * Hooks the methods that add listeners to an emitter. An event that begins to wait for a user is made final: it won't
  * run again in the next process.
- * @param {Emitter} emitter a client, or its WebSocketManager
+ * @param {any} emitter a client, or its WebSocketManager
  */
 function watchWaits(emitter) {
   if (emitters.has(emitter)) return;
   const listeners = new Listeners(emitter);
   emitters.set(emitter, listeners);
   // The emitter's event newListener can't be used for this, since programs remove all listeners when they reload their
-  // code. `once` needs no hook, since it calls `on`.
-  for (const method of /** @type {const} */ (['on', 'addListener', 'prependListener'])) {
+  // code.
+  for (const method of addingMethods(emitter)) {
     const add = emitter[method];
     /** @type {AddListener} */
-    emitter[method] = (name, listener) => {
-      add.call(emitter, name, listener);
+    emitter[method] = (name, listener, ...more) => {
+      add.call(emitter, name, listener, ...more);
       if (!NO_EVENT.test(String(name))) noteWaitForEvent();
       listeners.note(name, listener, inEvent() ? current() : undefined);
       if (ANSWERS.test(String(name))) current()?.makeFinal();
@@ -134,19 +144,20 @@ function watchWaits(emitter) {
 /**
  * Notes each collector that an event makes as a wait. Code awaits a collector by listening to it from a new promise, as
  * awaitMessages, events.once and `for await` do.
- * @param {Emitter} collectors the prototype of Collector
+ * @param {any} collectors the prototype of Collector
  */
 function watchCollectors(collectors) {
-  const add = collectors.on;
+  const [method] = addingMethods(collectors);
+  const add = collectors[method];
   /** @type {AddListener} */
-  collectors.on = function (name, listener) {
+  collectors[method] = function (name, listener, ...more) {
     const event = inEvent() ? current() : undefined;
     if (event) { // every collector comes here, since its constructor listens to `end`
       if (!isWait(this)) add.call(this, 'end', () => event.endWait(this));
       addWait(this);
       event.beginWait(this, isInNewPromise());
     }
-    return add.call(this, name, listener);
+    return add.call(this, name, listener, ...more);
   };
 }
 

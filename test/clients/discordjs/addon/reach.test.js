@@ -177,7 +177,7 @@ test('a lesser name that the library lacks draws a warning', async (t) => {
   assert.match((await node.received('hello')).limits.join(), /^Base._patch, so /);
 });
 
-test('the node is told of a discord.js that is an ES module, as 15 is', async (t) => {
+test("the node is told of an ES module of discord.js that the add-on hasn't found", async (t) => {
   const node = await FakeNode.run(t, {
     'bot.mjs': `
       import { login } from './discord.js/src/index.js';
@@ -191,7 +191,7 @@ test('the node is told of a discord.js that is an ES module, as 15 is', async (t
     `,
   });
   const { library, lacks } = await node.received('hello');
-  assert.deepEqual([library, lacks], ['discord.js 15.0.0', 'separate CommonJS files']);
+  assert.deepEqual([library, lacks], ['discord.js 15.0.0', 'separate files']);
 });
 
 test('with narrow permissions, the flag that the error names lets the bot run', async (t) => {
@@ -215,10 +215,10 @@ test('with narrow permissions, the flag that the error names lets the bot run', 
 
 test('a new major version is named when it logs in', async (t) => {
   const node = await FakeNode.run(t, { 'bot.js': `
-    require(require.resolve('discord.js').replace('src/index.js', 'package.json')).version = '15.0.0';
+    require(require.resolve('discord.js').replace('src/index.js', 'package.json')).version = '16.0.0';
     ${CLIENT}
   ` });
-  assert.match(await node.until(() => node.lines[0]), /^botnode: discord.js 15.0.0 is untested/);
+  assert.match(await node.until(() => node.lines[0]), /^botnode: discord.js 16.0.0 is untested/);
 });
 
 /** Returns the files of a program that has loaded another version of discord.js as `other`, as a dependency would. */
