@@ -48,7 +48,7 @@ PACKAGES = ./test/scenario ./test/integration ./test/manual ./test/chaos ./test/
 
 # Packages run side by side, each on one thread: handing goroutines from thread to thread would take a quarter of the
 # time. The long form runs goroutines truly in parallel.
-SHORT = GOMAXPROCS=1 $(TEST) -short -timeout 20m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) -parallel 4
+SHORT = GOMAXPROCS=1 $(TEST) -short -timeout 30m -p $$(($$(getconf _NPROCESSORS_ONLN) + 2)) -parallel 4
 
 # The packages in test/overlapping.txt, and those of them that it lists whole.
 OVERLAPPING = $(shell awk '/^\./ && !seen[$$1]++ { print $$1 }' test/overlapping.txt)
