@@ -25,7 +25,7 @@ var ErrFilter = errors.New("cache: invalid filter")
 //	user.bot == false and guild_id in [81384788765712384, 41771983423143937]
 //
 // without code, loops or nesting, so that its evaluation is total and takes bounded time;
-// docs/design/cache.md has the grammar.
+// docs/configuration.md has the grammar.
 type Filter struct {
 	text string
 	any  [][]term // the alternatives between "or": all terms of one of them must hold

@@ -11,7 +11,7 @@
 //
 // An oracle applies the log beside the nodes, one command at a time, and checks every step against the invariants of
 // the design. These are I1 to I9, I10 for what clients are sent, I11 for writes and locks, I12 for the order in which
-// handlers get messages, and W1 to W19 for workers. docs/design/model.md describes them.
+// handlers get messages, and W1 to W23 for workers. docs/design/model.md describes them.
 //
 // The package models no Raft, no socket and no JSON, which have tests of their own. Nor does it model the limiter of
 // REST requests or the fast election. Packages rest (TestClusterExceedsNoLimit) and consensus (TestElectionInTime) test

@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
-from markdown.extensions.toc import nest_toc_tokens  # type: ignore
+from markdown.extensions.toc import nest_toc_tokens
 from markdown_it.token import Token
 from mkdocs.config.defaults import MkDocsConfig
 from mkdocs.structure.files import File, Files
