@@ -152,13 +152,19 @@ func (r *rollout) follow(ctx context.Context, watch time.Duration) (any, error) 
 	if err := r.awaitStart(ctx); err != nil {
 		return nil, err
 	}
-	if err := r.watchTrial(ctx, watch); err != nil {
-		return nil, err
+	isWatched := watch > 0 && r.isOnTrial() && r.list.Phase != api.PhaseStopped
+	if isWatched {
+		if err := r.watchTrial(ctx, watch); err != nil {
+			return nil, err
+		}
 	}
 	var err error
 	if watch > 0 && r.isFailing() {
 		err = r.giveUp(ctx)
 	} else {
+		if isWatched && r.list.Phase == api.PhaseServing {
+			r.Printf("so far, no command that has worked before fails for three users\n")
+		}
 		err = r.outcome(ctx)
 	}
 	return rolloutResult{r.release(), r.list.Current, r.list.Worker}, err
@@ -206,9 +212,6 @@ func (r *rollout) showRestart() {
 
 // watchTrial waits for the end of the release's trial, for at most the time of --watch.
 func (r *rollout) watchTrial(ctx context.Context, watch time.Duration) error {
-	if watch <= 0 || !r.isOnTrial() || r.list.Phase == api.PhaseStopped {
-		return nil
-	}
 	r.Printf("watching it for up to %s\n", terminal.DurationText(watch))
 	end := time.Now().Add(watch)
 	return r.until(ctx, func() bool {

@@ -11,12 +11,17 @@ func (s *Store) segmentTime() time.Duration { return s.o.Reach / 2 }
 
 // expire removes the segments that the history doesn't need for its reach. It adds up the times of the later segments,
 // and counts none for more than segmentTime. So a clock that jumps ahead costs one segment, and not all of them.
-func (s *Store) expire(t *track) {
+// knowsBots says that the store has been told which bots have files.
+func (s *Store) expire(t *track, knowsBots bool) {
 	var covered time.Duration
 	end := time.Now()
 	if !t.isLinked { // as for a bot that was removed, which gets no later segments
-		covered = time.Since(t.unlinkedAt)
 		end = t.unlinkedAt
+		// That time begins anew with each process, but a bot with files would have got a later segment.
+		if g := t.last(); g != nil && knowsBots && t.current.Rev == 0 && end.Sub(g.Created) > s.segmentTime() {
+			end = g.Created.Add(s.segmentTime())
+		}
+		covered = time.Since(end)
 	}
 	for i, g := range slices.Backward(t.segments) {
 		if covered >= s.o.Reach {

@@ -126,7 +126,7 @@ func (s *Store) write(now int64) {
 	}
 	for _, t := range s.tracks {
 		s.renew(t, b.at)
-		s.expire(t)
+		s.expire(t, b.at != 0)
 	}
 	s.makeRoom(0)
 	if len(b.versions) > 0 && s.lastNumber > 0 {

@@ -293,6 +293,21 @@ func TestWhatAnIdleOrRemovedBotHadExpires(t *testing.T) {
 	}
 }
 
+func TestARemovedBotsHistoryExpiresOnANodeThatRestartsDaily(t *testing.T) {
+	onBed(t, func(b *bed) {
+		last := b.writes("last")
+		for day := range uint64(4) {
+			b.open()
+			b.Note(2+day, time.Now().UnixMilli(), nil)
+			if day <= 2 {
+				b.has(last, "last")
+			}
+			time.Sleep(24*time.Hour - time.Minute)
+		}
+		b.has(last, gap)
+	})
+}
+
 func TestTheHistoryGivesWayOnALowDisk(t *testing.T) {
 	onBed(t, func(b *bed) {
 		const size = 100_000
