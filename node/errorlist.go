@@ -9,6 +9,7 @@ import (
 	"github.com/botnode/botnode/internal/network/outbound"
 	"github.com/botnode/botnode/node/alert"
 	"github.com/botnode/botnode/node/errorlist"
+	"github.com/botnode/botnode/node/status"
 )
 
 // openErrorList creates the collector for the list of errors, and has it get the node's records of events beside the
@@ -34,8 +35,10 @@ func (all recorders) Record(r *story.Record) {
 	}
 }
 
-// ErrorRecorder returns the recorder for errors that belong to no event's story. They go only to the list of errors.
-func (n *Node) ErrorRecorder() story.Recorder { return n.errorList }
+// ErrorRecorder returns the recorder for errors that belong to no event's story. They go to the list of errors.
+func (n *Node) ErrorRecorder() story.Recorder {
+	return recorders{n.errorList, status.Unanswered{Counts: n.recorder}}
+}
 
 func (n *Node) newAlerter() *alert.Alerter {
 	return &alert.Alerter{

@@ -40,6 +40,8 @@ type HandlerActivity struct {
 	Count uint64 `json:"count"`
 	// Failed is included in Count. For a worker it includes the runs in which a listener caught an error.
 	Failed uint64 `json:"failed"`
+	// Unanswered counts a worker's interactions that have got no answer, whether they have run or not.
+	Unanswered uint64 `json:"unanswered,omitempty"`
 	// P50MS and P95MS are percentiles of the time from an event to the end of its run, accurate to about 10%.
 	P50MS float64 `json:"p50_ms"`
 	P95MS float64 `json:"p95_ms"`

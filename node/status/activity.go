@@ -62,6 +62,7 @@ type handlerStats [handlerMinutes]runStats
 type runStats struct {
 	Minute        int64 `json:"-"`
 	Count, Failed uint64
+	Unanswered    uint64 `json:",omitempty"`
 	// Took is a histogram of the time from the event to the run's end: Took[i] counts the runs that took more than
 	// bucketRatio^(i-1) and at most bucketRatio^i milliseconds.
 	Took [60]uint32
@@ -82,6 +83,7 @@ func (t *runStats) add(failed bool, age time.Duration) {
 func (t *runStats) merge(o *runStats) {
 	t.Count += o.Count
 	t.Failed += o.Failed
+	t.Unanswered += o.Unanswered
 	for i, n := range o.Took {
 		t.Took[i] += n
 	}
@@ -150,7 +152,7 @@ func (r *Recorder) RunEnded(name, handled, result string, age time.Duration) {
 		return // the run will be run again, or what stopped it is no fault of the bot's
 	}
 	now := time.Now().Unix()
-	r.Series.count(name, now, func(p *Period) { p.addRun(handled, failed, age) })
+	r.countFor(name, handled, now, func(t *runStats) { t.add(failed, age) })
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	b := r.bot(name)
@@ -159,6 +161,14 @@ func (r *Recorder) RunEnded(name, handled, result string, age time.Duration) {
 	} else {
 		b.answers.add(now, 1)
 	}
+}
+
+// countFor applies change to the counts of a handler at the Unix second now.
+func (r *Recorder) countFor(name, handled string, now int64, change func(*runStats)) {
+	r.Series.count(name, now, func(p *Period) { p.countFor(handled, change) })
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	b := r.bot(name)
 	h := b.handlers[handled]
 	if h == nil {
 		if len(b.handlers) == maxHandlers {
@@ -171,7 +181,7 @@ func (r *Recorder) RunEnded(name, handled, result string, age time.Duration) {
 	if t.Minute != now/60 {
 		*t = runStats{Minute: now / 60}
 	}
-	t.add(failed, age)
+	change(t)
 }
 
 // recent sums the runs of the last minutes.

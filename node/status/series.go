@@ -101,9 +101,9 @@ func (s *SeriesStore) count(bot string, at int64, change func(*Period)) {
 	}
 }
 
-// addRun counts a handler's run.
-func (p *Period) addRun(handler string, failed bool, age time.Duration) {
-	p.Runs.add(failed, age)
+// countFor applies change to the counts of all runs, and to those of a handler.
+func (p *Period) countFor(handler string, change func(*runStats)) {
+	change(&p.Runs)
 	t := p.Handlers[handler]
 	if t == nil {
 		if len(p.Handlers) == maxPeriodHandlers {
@@ -112,7 +112,7 @@ func (p *Period) addRun(handler string, failed bool, age time.Duration) {
 		t = new(runStats)
 		p.Handlers[handler] = t
 	}
-	t.add(failed, age)
+	change(t)
 }
 
 // trim drops the periods that have left their span, and the oldest ones above the limit.

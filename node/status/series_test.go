@@ -39,6 +39,18 @@ func total(s api.Series) (sum api.Point) {
 	return sum
 }
 
+func TestTheTimesOfASeriesAreThoseOfItsWholeSpan(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := NewRecorder(joe)
+		r.RunEnded("b", "ban", shard.ResultOK, time.Second)
+		time.Sleep(10 * time.Minute)
+		r.RunEnded("b", "ban", shard.ResultOK, 10*time.Millisecond)
+		if s := r.Series.Query("b", "", time.Hour); s.P50MS > 12 || s.P95MS < 900 {
+			t.Errorf("the median is %.0f ms, and the slow runs take %.0f ms", s.P50MS, s.P95MS)
+		}
+	})
+}
+
 // TestSeriesOutlastAProcess: counts reach a node's next process by way of another node, and count once however often
 // and in whatever order they are copied.
 func TestSeriesOutlastAProcess(t *testing.T) {

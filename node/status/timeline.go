@@ -131,7 +131,8 @@ func handlerActivities(sums map[string]*runStats) []api.HandlerActivity {
 	out := []api.HandlerActivity{}
 	for name, t := range sums {
 		out = append(out, api.HandlerActivity{
-			Name: name, Count: t.Count, Failed: t.Failed, P50MS: t.quantile(0.5), P95MS: t.quantile(0.95),
+			Name: name, Count: t.Count, Failed: t.Failed, Unanswered: t.Unanswered,
+			P50MS: t.quantile(0.5), P95MS: t.quantile(0.95),
 		})
 	}
 	slices.SortFunc(out, func(x, y api.HandlerActivity) int {

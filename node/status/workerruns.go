@@ -2,6 +2,7 @@ package status
 
 import (
 	"slices"
+	"time"
 
 	"github.com/botnode/botnode/discord"
 	"github.com/botnode/botnode/fsm"
@@ -20,6 +21,17 @@ func (r *Recorder) Record(record *story.Record) {
 		if result, counts := workerResult(e, run); counts {
 			r.RunEnded(e.Bot, e.CommandOrType(), result, run.Began.Add(run.Took).Sub(e.At))
 		}
+	}
+}
+
+// Unanswered is a story.Recorder that counts a worker's interactions without an answer. Their runs have ended earlier.
+type Unanswered struct{ Counts *Recorder }
+
+// Record implements story.Recorder.
+func (u Unanswered) Record(record *story.Record) {
+	if slices.ContainsFunc(record.Runs, func(run story.Run) bool { return run.End == story.Unanswered }) {
+		e := &record.Event
+		u.Counts.countFor(e.Bot, e.CommandOrType(), time.Now().Unix(), func(t *runStats) { t.Unanswered++ })
 	}
 }
 

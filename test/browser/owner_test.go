@@ -100,6 +100,22 @@ func TestOwnerOfAWorker(t *testing.T) {
 	s.restartsAPart()
 }
 
+func TestOwnerLooksForACommandThatDoesNotAnswer(t *testing.T) {
+	t.Parallel()
+	s := newShop(t)
+	s.logIn("read")
+	s.search("/haggle")
+	s.b.says(`main`, "Nothing has this name")
+	s.use("haggle")
+	wait.For(t, "the same search finds the command", func() error {
+		isFound := eval[bool](s.b, `document.querySelector('[data-match=command]') !== null`)
+		s.search("/haggle")
+		return wait.That(isFound, "not yet")
+	})
+	s.b.click(`nav a[href="#bot"]`)
+	s.b.shows(`[data-command=haggle] .bad`, "1 unanswered")
+}
+
 func (s shop) restartsAPart() {
 	s.Admin = s.tokens["admin"]
 	s.OK("joe", "config", "set", "worker_parts=1")

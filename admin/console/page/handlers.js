@@ -4,11 +4,18 @@ import { commandLink, empty } from './parts.js'
 import { ms, number } from './text.js'
 /** @import { HandlerActivity } from './types.js' */
 
+/**
+ * A run may both fail and give no answer, so the two numbers aren't added.
+ * @param {HandlerActivity} x
+ */
+const errors = ({ failed, unanswered }) =>
+  [failed > 0 && number(failed), unanswered && `${number(unanswered)} unanswered`].filter(Boolean).join(', ') || '0'
+
 /** @param {HandlerActivity} x */
 const line = (x) => h('tr', { key: x.name, 'data-command': x.name },
   h('td', {}, commandLink(x.name)),
   h('td', {}, number(x.count)),
-  h('td', { class: x.failed > 0 && 'bad' }, number(x.failed)),
+  h('td', { class: (x.failed > 0 || Boolean(x.unanswered)) && 'bad' }, errors(x)),
   h('td', {}, ms(x.p50_ms)),
   h('td', {}, ms(x.p95_ms)))
 

@@ -95,7 +95,8 @@
  * @property {number} [pos] of its event
  * @property {string} [part] of the worker
  *
- * @typedef {{ name: string, count: number, failed: number, p50_ms: number, p95_ms: number }} HandlerActivity
+ * @typedef {{ count: number, failed: number, unanswered?: number }} HandlerCounts
+ * @typedef {HandlerCounts & { name: string, p50_ms: number, p95_ms: number }} HandlerActivity
  * @typedef {'at_ms' | 'events' | 'runs' | 'failures' | 'p50_ms' | 'p95_ms' | 'requests' | 'limited'} CountField
  * @typedef {CountField | 'memory_bytes' | 'cpu_percent'} PointField
  * @typedef {Record<PointField, number>} Point

@@ -33,6 +33,11 @@ async def stock(interaction: discord.Interaction) -> None:
     await interaction.response.send_message("700 items")
 
 
+@tree.command()
+async def haggle(interaction: discord.Interaction) -> None:
+    pass  # gives no answer
+
+
 print(f"the {RELEASE} release opens the shop", flush=True)
 for shelf in range(50):  # more lines than a screen has
     print(f"shelf {shelf} is filled", flush=True)
