@@ -114,6 +114,16 @@ func TestVersionsShareTheirMemory(t *testing.T) {
 	}
 }
 
+func TestBytesNotInAnEarlierVersion(t *testing.T) {
+	data := noise(1, 3*BlockSize)
+	base := setOf(map[string][]byte{"b": []byte("deleted"), "c": data, "d": []byte("kept")})
+	data[BlockSize]++
+	next, _ := transfer(t, base, setOf(map[string][]byte{"a": []byte("new"), "c": data, "d": []byte("kept")}))
+	if got, want := next.BytesNotIn(base), int64(len("new")+BlockSize); got != want {
+		t.Errorf("%d bytes are new, want %d", got, want)
+	}
+}
+
 // TestDiffLeavesLittleGarbage bounds what the collector has to keep up with, during a VACUUM and during each snapshot.
 func TestDiffLeavesLittleGarbage(t *testing.T) {
 	const size = 64 << 20

@@ -27,11 +27,19 @@ func (m *Memory) Bytes() int64 { return m.bytes }
 
 // BytesNotIn returns about how much memory s needs beside an earlier version of it. It reads no contents.
 func (s Set) BytesNotIn(earlier Set) (bytes int64) {
-	for i, f := range s.files {
-		if i < len(earlier.files) && earlier.files[i] == f {
+	rest := earlier.files // both lists are sorted by path
+	for _, f := range s.files {
+		if len(rest) > 0 && rest[0] == f {
+			rest = rest[1:]
 			continue
 		}
-		old := earlier.Contents(f.Path)
+		var old Contents
+		i, isFound := search(rest, f.Path)
+		if isFound {
+			old = rest[i].Contents
+			i++
+		}
+		rest = rest[i:]
 		for n := range f.blocks() {
 			if f.block(n) != old.block(n) {
 				bytes += int64(len(f.block(n).data.Value()))

@@ -24,7 +24,10 @@ type waiting struct {
 	// earlierUntil is the last time at which the version before is known to have been the current one.
 	earlierUntil  int64
 	beginsRelease bool
-	firstIndex    uint64 // of the first version whose place this one has taken, or its own
+	// isRewrite means that most of the files are new, as after a VACUUM. The version then begins a segment at once, so
+	// that the one before needn't stay in memory for a patch.
+	isRewrite  bool
+	firstIndex uint64 // of the first version whose place this one has taken, or its own
 }
 
 // line has the waiting versions of one bot.
@@ -76,7 +79,7 @@ func (q *queue) note(index uint64, at int64, all []Version) (isReady bool) {
 			beginsRelease := v.Release != l.latest.Release && l.latest.Rev != 0
 			l.add(waiting{Version: v, earlierUntil: at - 1, beginsRelease: beginsRelease})
 		}
-		isReady = isReady || len(l.waiting) > 1
+		isReady = isReady || len(l.waiting) > 1 || (len(l.waiting) == 1 && l.waiting[0].isRewrite)
 	}
 	for bot, l := range q.lines {
 		if isRemoved := l.index != index && l.latest.Rev != 0; isRemoved {
@@ -94,6 +97,8 @@ func (q *queue) note(index uint64, at int64, all []Version) (isReady bool) {
 
 // add appends a version. It takes the place of the last one if both are of the same second, or if too much waits.
 func (l *line) add(w waiting) {
+	newBytes := w.Set.BytesNotIn(l.latest.Set)
+	w.isRewrite = newBytes > max(w.Set.Size()/2, leastPatchBytes)
 	l.latest = w.Version
 	w.firstIndex = w.Index
 	if len(l.waiting) == 0 {
@@ -105,19 +110,20 @@ func (l *line) add(w waiting) {
 	case last.mayBeReplacedAt(w.At) && !w.followsBreak:
 		last.Version = w.Version
 		last.beginsRelease = w.beginsRelease
+		last.isRewrite = w.isRewrite
 	case l.bytes > maxWaitingBytes && len(l.waiting) > 2:
 		last.Version = w.Version
 		last.beginsRelease = w.beginsRelease
 		last.followsBreak = true
 	default:
-		l.bytes += w.Set.BytesNotIn(last.Set) + versionBytes*int64(w.Set.Len())
+		l.bytes += newBytes + versionBytes*int64(w.Set.Len())
 		l.waiting = append(l.waiting, w)
 	}
 }
 
 // mayBeReplacedAt reports whether a later version with this time makes w needless.
 func (w *waiting) mayBeReplacedAt(at int64) bool {
-	return !w.followsBreak && !w.beginsRelease && w.At/1000 == at/1000
+	return !w.followsBreak && !w.beginsRelease && !w.isRewrite && w.At/1000 == at/1000
 }
 
 // batch is what the queue hands to the disk.

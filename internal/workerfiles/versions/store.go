@@ -239,7 +239,7 @@ func (s *Store) record(w *waiting) {
 func (g *segment) takes(before *Version, w *waiting) bool {
 	isLarge := g.size-g.firstSize > max(2*before.Set.Size(), leastPatchBytes)
 	isLong := isLarge || g.versions >= maxVersions
-	return !g.isTorn && !isLong && g.endsWith(before) && w.At >= g.last.At
+	return !g.isTorn && !isLong && !w.isRewrite && g.endsWith(before) && w.At >= g.last.At
 }
 
 // renew begins a new segment with the current files, if the last one is old or lacks them. at is the time up to which

@@ -308,6 +308,21 @@ func TestARemovedBotsHistoryExpiresOnANodeThatRestartsDaily(t *testing.T) {
 	})
 }
 
+func TestARewriteOfLargeFilesIsWrittenWithinItsSecond(t *testing.T) {
+	onBed(t, func(b *bed) {
+		first := b.writes(noise(1, leastPatchBytes+1))
+		rewrite := b.commit(noise(2, leastPatchBytes+1))
+		b.apply(b.log[1:])
+		b.write(rewrite.UnixMilli())
+		if segments := len(b.tracks["bot"].segments); segments != 2 {
+			t.Errorf("there are %d segments, want one for each version", segments)
+		}
+		if b.textAt(first) != noise(1, leastPatchBytes+1) || b.textAt(rewrite) != noise(2, leastPatchBytes+1) {
+			t.Error("the history has other files")
+		}
+	})
+}
+
 func TestTheHistoryGivesWayOnALowDisk(t *testing.T) {
 	onBed(t, func(b *bed) {
 		const size = 100_000
