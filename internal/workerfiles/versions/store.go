@@ -126,7 +126,7 @@ func (s *Store) write(now int64) {
 	}
 	for _, t := range s.tracks {
 		s.renew(t, b.at)
-		s.expire(t, b.at != 0)
+		s.expire(t, b.at != 0 && b.index >= s.queue.written)
 	}
 	s.makeRoom(0)
 	if len(b.versions) > 0 && s.lastNumber > 0 {

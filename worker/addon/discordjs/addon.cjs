@@ -77,7 +77,7 @@ function watchESModule() {
     load(/** @type {string} */ address, /** @type {object} */ context, /** @type {Function} */ load) {
       const loaded = load(address, context);
       const isLibrary = loaded.format === 'module' && address.endsWith(LIBRARY);
-      return isLibrary ? { ...loaded, source: `${loaded.source}${ending}` } : loaded;
+      return isLibrary ? { ...loaded, source: `${Buffer.from(loaded.source)}${ending}` } : loaded;
     },
   });
 }

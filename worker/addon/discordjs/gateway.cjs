@@ -250,8 +250,11 @@ function hookConnectionsOf14(managers, welcome) {
  */
 function hookConnectionsOf15(clients, welcome) {
   const { _attachEvents: attachEvents, _triggerClientReady: triggerClientReady } = clients;
+  /** @type {WeakMap<object, Set<number>>} by client, the shards that have had their READY */
+  const readyShards = new WeakMap();
   clients._attachEvents = function () {
     attachEvents.call(this);
+    readyShards.set(this, new Set());
     const { ws } = this;
     const { connect, emit } = ws;
     const [handlePacket] = ws.listeners('dispatch');
@@ -267,11 +270,15 @@ function hookConnectionsOf15(clients, welcome) {
     ws.emit = (/** @type {string} */ name, /** @type {any[]} */ ...args) => {
       if (name !== 'dispatch' || received.has(args[0])) return emit.call(ws, name, ...args);
       received.add(args[0]);
+      if (args[0].t === 'READY') readyShards.get(this)?.add(args[1]);
       receive(args[0], () => emitWithLibrary(handlePacket, { emitter: ws, name, args }));
       return true;
     };
   };
   clients._triggerClientReady = function () {
+    // A timer calls this even if a shard has yet to log in. From that shard's READY until the next call, discord.js
+    // would put events into a queue, and call their listeners later, whatever their marks say.
+    if (readyShards.get(this)?.size !== this.ws.getShardIds().length) return;
     feeds.get(this)?.readiness.libraryReady(() => triggerClientReady.call(this));
   };
 }

@@ -11,7 +11,7 @@ const link = require('./link.cjs');
 const { hookListeners } = require('./listeners.cjs');
 const { waitAsForDiscord } = require('./loading.cjs');
 const { hookSlot, prepareManager, waitAWhile } = require('./managers.cjs');
-const { findLacking, findLimits } = require('./names.cjs');
+const { findLacking, findLimits, isLike15 } = require('./names.cjs');
 const { copyOutput } = require('./printed.cjs');
 const { addClient } = require('./redirect.cjs');
 const { eventKey } = require('./reruns.cjs');
@@ -142,7 +142,7 @@ function hookLibrary(library, file) {
   Object.assign(globalThis, { botnode: { eventKey } });
   if (lacks || isExec) return;
   markNonces(library);
-  hookListeners(library);
+  hookListeners(library, isLike15(library));
   hookBroadcasts(library.ShardClientUtil?.prototype, false);
   hookEval(library);
   hookGateway(library, () => welcome);

@@ -5,7 +5,6 @@
 
 const { EventEmitter, captureRejectionSymbol, errorMonitor } = require('node:events');
 const { count, current } = require('./events.cjs');
-const { isLike15 } = require('./names.cjs');
 const { isWait, reportUsed } = require('./used.cjs');
 
 /** @typedef {{ emitter: EventEmitter, name: string | symbol, args: any[] }} Call one call of emit */
@@ -134,9 +133,10 @@ function hookEmit({ prototype }, rejected) {
 /**
  * Hooks the emitters on which programs listen to events.
  * @param {any} library the exports of discord.js
+ * @param {boolean} isLike15 all its emitters then treat a rejection as a client does
  */
-function hookListeners(library) {
-  const ofOthers = isLike15(library) ? emitAsError : leaveUnhandled;
+function hookListeners(library, isLike15) {
+  const ofOthers = isLike15 ? emitAsError : leaveUnhandled;
   hookEmit(library.Client, emitAsError);
   hookEmit(library.WebSocketManager, ofOthers);
   hookEmit(library.Collector, ofOthers);

@@ -110,8 +110,9 @@ function resolve(given) {
 function withoutLinks(file) {
   try {
     return fs.realpathSync.native(file);
-  } catch {
-    return file;
+  } catch { // the file may be about to be created
+    const folder = path.dirname(file);
+    return folder === file ? file : path.join(withoutLinks(folder), path.basename(file));
   }
 }
 
@@ -141,11 +142,10 @@ function write(given, appends) {
   const file = resolve(given);
   if (!file || !mayBeState(file)) return;
   // Any JSON file may have been read: require and import read it by its real path, and look for it without fs.
-  const mayBeRead = file.endsWith('.json') || seen.get(path.dirname(file)) === 'listed' || seen.size >= MAX_FILES;
-  const mayOverwriteWhatWasRead = mayBeRead && !appends;
-  if (!seen.has(file) && !mayOverwriteWhatWasRead) return;
-  reportFinding('state_file', file);
-  reportIfOutside(withoutLinks(file));
+  const mayBeRead = file.endsWith('.json') || seen.get(path.dirname(file)) === 'listed';
+  const isState = seen.has(file) || (mayBeRead && !appends);
+  if (isState || (seen.size >= MAX_FILES && !appends)) reportFinding('state_file', file);
+  if (isState) reportIfOutside(withoutLinks(file));
 }
 
 /** @param {string} file a state file's path, without symbolic links */

@@ -45,8 +45,8 @@ const LIBRARY = `
   }
 `;
 
-function run(t, code, welcome) {
-  return FakeNode.run(t, {
+function filesOf(code) {
+  return {
     'app/bot.mjs': `
       import { Client } from 'discord.js';
       const client = new Client();
@@ -55,8 +55,10 @@ function run(t, code, welcome) {
     `,
     'app/node_modules/discord.js/package.json': '{"type": "module", "exports": "./src/index.js"}',
     'app/node_modules/discord.js/src/index.js': LIBRARY,
-  }, welcome);
+  };
 }
+
+const run = (t, code, welcome) => FakeNode.run(t, filesOf(code), welcome);
 
 test('an event of discord.js 15 is done when its listener and its request are', async (t) => {
   const node = await run(t, `client.on('messageCreate', async () => await null ?? client.rest.post('/a'));`);
@@ -88,6 +90,29 @@ test('a standby of discord.js 15 caches each event once, and calls listeners onl
   assert.deepEqual(node.lines.filter((line) => !line.startsWith('botnode:')),
     ['ready', 'held of muted,held', 'raw held', 'new of muted,held,new', 'raw new']);
   assert.equal(node.count('failed'), 1);
+});
+
+test('discord.js 15 is hooked beside a loader that runs in another thread', async (t) => {
+  const node = await FakeNode.run(t, {
+    'app/start.mjs': `
+      import { register } from 'node:module';
+      register('data:text/javascript,export const load = (url, context, next) => next(url, context);');
+      await import('./bot.mjs');
+    `,
+    ...filesOf(`client.on('messageCreate', () => {});`),
+  });
+  assert.deepEqual((await node.loaded()).shards, [0]);
+});
+
+test("discord.js 15 isn't ready before all its shards have logged in", async (t) => {
+  const node = await run(t, `
+    client.ws.getShardIds = () => [0, 1];
+    client.on('clientReady', () => console.log('ready'));
+    client.on('messageCreate', () => {});
+  `);
+  await node.until(() => node.identifies.length > 0);
+  await node.sync();
+  assert.ok(!node.lines.includes('ready'));
 });
 
 test('a listener that an event adds to discord.js 15 with once is a wait for a user', async (t) => {

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { mkdtempSync, realpathSync, rmSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { HELPERS, database } from './database.js';
 import { CLIENT, FakeNode, message } from './node.js';
@@ -55,6 +56,23 @@ test('reads, output, lock files, requests and the sockets of tools are no findin
   `);
   await node.loaded();
   assert.deepEqual(findings(node), []);
+});
+
+test('each state file outside of the folder is reported once, by its real path', async (t) => {
+  const outside = realpathSync(mkdtempSync('/var/tmp/outside-'));
+  t.after(() => rmSync(outside, { recursive: true }));
+  const node = await run(t, `
+    fs.writeFileSync('a.json', '{}');
+    fs.symlinkSync(process.cwd(), '${outside}/back');
+    fs.writeFileSync('${outside}/back/new.json', '{}');
+    fs.writeFileSync('${outside}/card.png', '');
+    fs.symlinkSync('${outside}', 'data');
+    fs.writeFileSync('data/b.json', '{}');
+    fs.writeFileSync('${outside}/b.json', '{}');
+  `);
+  await node.loaded();
+  await node.received('wrote');
+  assert.deepEqual(node.messages.filter((m) => m.op === 'wrote').map((m) => m.what), [`${outside}/b.json`]);
 });
 
 test('the address of a database has no password', async (t) => {

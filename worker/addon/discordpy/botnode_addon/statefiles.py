@@ -12,7 +12,7 @@ import sys
 
 from . import reports
 from .imports import after_import
-from .program import STDLIB
+from .program import LIBRARIES, STDLIB
 
 TYPE_CHECKING = False  # importing typing would slow the start of every Python process
 if TYPE_CHECKING:
@@ -143,18 +143,21 @@ def _write(path: Any, appends: bool = False) -> None:
     file = _resolve(path)
     if not file:
         return
-    may_be_read = (_seen.get(os.path.dirname(file)) == "listed") or (len(_seen) >= MAX_FILES)
-    may_overwrite_what_was_read = may_be_read and not appends
-    is_read_and_written = (file in _seen) or may_overwrite_what_was_read
-    if is_read_and_written and may_be_state(file):
+    is_in_listed_folder = _seen.get(os.path.dirname(file)) == "listed"
+    is_read_and_written = (file in _seen) or (is_in_listed_folder and not appends)
+    may_be_forgotten = (len(_seen) >= MAX_FILES) and not appends
+    if (is_read_and_written or may_be_forgotten) and may_be_state(file):
         reports.finding(reports.STATE_FILE, file)
-        report_if_outside(file)
+        if is_read_and_written:
+            report_if_outside(file)
 
 
 def report_if_outside(file: str) -> None:
     """Reports a state file, if it is outside of the bot's folder."""
+    # A start command may run pip first, which installs the same files on any node.
+    is_installer = ("pip" in sys.modules) and not any(library in sys.modules for library in LIBRARIES)
     file = os.path.realpath(file)
-    if not file.startswith(_NOT_OUTSIDE):
+    if not is_installer and not file.startswith(_NOT_OUTSIDE):
         reports.wrote(file)
 
 
