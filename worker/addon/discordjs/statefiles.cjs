@@ -106,6 +106,7 @@ function resolve(given) {
  * Returns a file's path with its symbolic links resolved. A release has links to the replicated files, and packages
  * that write a file atomically follow those links.
  * @param {string} file
+ * @returns {string}
  */
 function withoutLinks(file) {
   try {
