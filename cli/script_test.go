@@ -65,6 +65,18 @@ func TestWaitGivesUp(t *testing.T) {
 	}
 }
 
+func TestWaitSaysEarlyThatDiscordIsOutOfReach(t *testing.T) {
+	const cause = "bot b: its shard count is not known yet: connection refused"
+	status := api.Status{
+		Health: "degraded", Bots: []api.Bot{{Name: "b"}},
+		Problems: []api.Problem{{Code: "shards_not_ready", Message: cause}},
+	}
+	_, _, errOut := runAgainst(t, answering(status), "", "wait", "--for", "ready", "--timeout", "10s")
+	if !strings.HasPrefix(errOut, "note: still waiting: "+cause) || strings.Count(errOut, cause) != 2 {
+		t.Errorf("want the cause once while it waits, and once at its end:\n%s", errOut)
+	}
+}
+
 // exits runs a command line in this process and wants its exit code:
 // exits 3 botnode status.
 func exits(ts *testscript.TestScript, _ bool, args []string) {

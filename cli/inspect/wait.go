@@ -19,6 +19,9 @@ import (
 // WaitEvery is how often the status is read while waiting.
 const WaitEvery = 100 * time.Millisecond
 
+// silentWait is how long `botnode wait` waits before it says what is missing.
+const silentWait = 5 * time.Second
+
 func (a viewCommands) wait() *cobra.Command {
 	c := &cobra.Command{
 		Use: "wait --for CONDITION", Short: "Wait until the cluster is ready, has a leader, or has enough nodes",
@@ -40,7 +43,16 @@ func (a viewCommands) wait() *cobra.Command {
 		ctx, cancel := context.WithTimeout(ctx, *timeout)
 		defer cancel()
 		begun := time.Now()
-		if err := WaitFor(ctx, client, holds); err != nil {
+		hasTold := false
+		err = WaitFor(ctx, client, func(st *api.Status) string {
+			missing := holds(st)
+			if missing != "" && !hasTold && time.Since(begun) >= silentWait {
+				hasTold = true
+				a.Warnf("still waiting: %s\n", terminal.Visible(missing))
+			}
+			return missing
+		})
+		if err != nil {
 			return fmt.Errorf("condition %s not met after %s: %w", *condition, terminal.DurationText(time.Since(begun)),
 				err)
 		}
@@ -114,7 +126,7 @@ func notReady(st *api.Status) string {
 	}
 	for _, b := range st.Bots {
 		if len(b.ShardsByState) == 0 && !b.Manual {
-			return "bot " + b.Name + " has no shards yet"
+			return whyNoShards(st, b.Name)
 		}
 		for state, n := range b.ShardsByState {
 			if state != "ready" && state != "manual" { // don't wait for manually disconnected shards
@@ -123,6 +135,16 @@ func notReady(st *api.Status) string {
 		}
 	}
 	return ""
+}
+
+// whyNoShards says that a bot has no shards, and why if the status knows.
+func whyNoShards(st *api.Status, bot string) string {
+	for _, p := range st.Problems {
+		if p.Code == "shards_not_ready" && strings.HasPrefix(p.Message, "bot "+bot+":") {
+			return p.Message
+		}
+	}
+	return "bot " + bot + " has no shards yet"
 }
 
 // WaitFor polls the status until the condition holds. On timeout it returns the last unmet condition or error.
