@@ -12,6 +12,8 @@ func hasWritten(node NodeRef, files ...string) *ReportFolder {
 
 func TestWorkerLeavesAFullDiskOnlyForABetterOne(t *testing.T) {
 	const stays, leaves = "1 active", "1 active, 2 starting"
+	inSharedFolder := hasWritten(joe, "bot.db") // other nodes may then start the bot
+	inSharedFolder.IsShared = true
 	for name, tc := range map[string]struct {
 		commands []Command
 		want     string
@@ -22,6 +24,7 @@ func TestWorkerLeavesAFullDiskOnlyForABetterOne(t *testing.T) {
 		"all disks are full":    {[]Command{fullDisk(mike), fullDisk(joe)}, stays},
 		"no other node offers":  {[]Command{raise(2, CopyGone), fullDisk(joe)}, stays},
 		"its data is only here": {[]Command{hasWritten(joe, "bot.db"), fullDisk(joe)}, stays},
+		"its folder is shared":  {[]Command{inSharedFolder, fullDisk(joe)}, stays},
 		"it only has a .env":    {[]Command{hasWritten(joe, ".env"), fullDisk(joe)}, leaves},
 
 		"it lacks Discord":          {[]Command{noDiscord(joe)}, leaves},

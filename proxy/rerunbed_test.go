@@ -23,9 +23,10 @@ import (
 // rerunBed has a worker that runs a command, on nodes that remember answers.
 type rerunBed struct {
 	*bed
-	chat    chat
-	program *fakeCopy
-	running tagged
+	settings link.Settings
+	chat     chat
+	program  *fakeCopy
+	running  tagged
 }
 
 func onRerunBed(t *testing.T, rules uint64, test func(*rerunBed)) {
@@ -34,7 +35,7 @@ func onRerunBed(t *testing.T, rules uint64, test func(*rerunBed)) {
 
 func onRerunBedWith(t *testing.T, rules uint64, settings link.Settings, test func(*rerunBed)) {
 	onBed(t, bedOptions{nodes: 2, guilds: 1, rules: rules}, func(t *testing.T, b *bed) {
-		r := &rerunBed{bed: b}
+		r := &rerunBed{bed: b, settings: settings}
 		b.at = time.Now().UnixMilli()
 		for _, n := range b.nodes {
 			trip, err := rest.New(rest.Options{
@@ -70,7 +71,7 @@ func (r *rerunBed) crash() {
 
 // killNode loses the answers that the first node has held back.
 func (r *rerunBed) killNode() {
-	next := r.nodes[1].supervise(bedSecret, link.Settings{})
+	next := r.nodes[1].supervise(bedSecret, r.settings)
 	r.nodes[0].setAway("dead")
 	r.commit(r.nodes[1], func(*fsm.State) fsm.Command { return &fsm.Down{Node: r.nodes[0].self} })
 	r.program = next.launch()

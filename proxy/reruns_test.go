@@ -70,6 +70,16 @@ func TestMatchingByOrder(t *testing.T) {
 	})
 }
 
+// The nonce is all that Discord knows of a message whose answer its node has taken along.
+func TestMatchingByOrderReplacesNonces(t *testing.T) {
+	onRerunBedWith(t, fsm.KnownRules, link.Settings{MatchByOrder: true}, func(r *rerunBed) {
+		r.sendEnforced("x", "k3j2h1")
+		r.killNode()
+		r.sendEnforced("x", "z9y8x7")
+		r.wantShown("x")
+	})
+}
+
 // matchByContent overrides the supervisor's MatchByOrder.
 func matchByContent(s *fsm.State) fsm.Command {
 	b := s.Bot(s.BotNames()[0])

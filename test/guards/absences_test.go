@@ -58,7 +58,7 @@ func absenceGuards() []guard {
 			file: "worker/protocol/stale.go",
 			cut:  "record.MayBeDeferred() && record.Outcome != deferral.Unsent",
 			with: "record.MayBeDeferred()",
-			test: "TestCommandWaitsForTheOutcomeOfItsDeferral",
+			test: "TestClientGetsAnOldCommandOnlyIfItsDeferralWasAccepted",
 		},
 		{
 			name: "absences/click", protects: "No node defers a click while the bot is away.",

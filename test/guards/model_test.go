@@ -115,7 +115,7 @@ func modelGuards() []guard {
 	}
 	for i := range guards {
 		g := &guards[i]
-		if g.pkg, g.cheap = "test/model", g.name != "model/owed"; g.test == "" { // it takes 165 histories
+		if g.pkg, g.cheap = "test/model", g.name != "model/owed"; g.test == "" { // it takes 336 histories
 			g.test = "TestHistories/usual"
 		}
 	}

@@ -126,11 +126,11 @@ func workerGuards() []guard {
 			test: "TestStandbyLoadsWhenItTakesOver",
 		},
 		{
-			name: "workers/pace", protects: "Commands that came apart stay apart in Discord's replay.",
+			name: "workers/pace", protects: "An event without a time keeps its place in Discord's replay.",
 			file: "worker/protocol/pace.go",
 			cut:  "return e.At - last.delay",
 			with: "return e.At",
-			test: "TestBacklogIsPaced",
+			test: "TestReactionInAReplayKeepsItsPlace",
 		},
 		{
 			name: "workers/rate-limit", protects: "Commands of a backlog don't pile up behind a rate limit.",
@@ -167,7 +167,7 @@ func workerGuards() []guard {
 			cut:  "ReplaceNonces: true",
 			with: "ReplaceNonces: false",
 			pkg:  "proxy",
-			test: "TestMatchingByOrder",
+			test: "TestMatchingByOrderReplacesNonces",
 		},
 		{
 			name: "workers/content", protects: "An answer serves only the request that it was given to.",

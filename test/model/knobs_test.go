@@ -7,7 +7,7 @@ const mutantSeeds = 3000
 
 // TestHistories makes the histories in which test/guards takes guards out of the rules.
 func TestHistories(t *testing.T) {
-	for name, seeds := range map[string]int{"usual": 200, "late open": 10} {
+	for name, seeds := range map[string]int{"usual": 400, "late open": 10} {
 		t.Run(name, func(t *testing.T) {
 			if v, _ := search(1, seeds, scenarios()[name]); v != nil { // no scenario is usual
 				t.Error(v)

@@ -198,6 +198,22 @@ func TestCommandWaitsForTheOutcomeOfItsDeferral(t *testing.T) {
 	}
 }
 
+func TestCommandWhoseDeferralHasNoOutcomeDoesNotRun(t *testing.T) {
+	for name, login := range logins {
+		r := newOutage(usual)
+		r.onDefer = func(string) bool { return false }
+		r.commitAll(slashCommand("command", 5))
+		r.run(4 * time.Second)
+		p := login(r)
+		p.tick = 100 * ms
+		r.say()
+		p.pass(time.Minute)
+		if r.ran() != "MESSAGE_CREATE" {
+			t.Errorf("%s: %q ran", name, r.ran())
+		}
+	}
+}
+
 // rememberMessage makes the command of the first interaction one that has answered with a message before.
 func (r *rig) rememberMessage() {
 	hash := r.interactionsOf("default").all[0].Command
