@@ -17,8 +17,9 @@ func (s *Store) expire(t *track, knowsBots bool) {
 	end := time.Now()
 	if !t.isLinked { // as for a bot that was removed, which gets no later segments
 		end = t.unlinkedAt
-		// That time begins anew with each process, but a bot with files would have got a later segment.
-		if g := t.last(); g != nil && knowsBots && t.current.Rev == 0 && end.Sub(g.Created) > s.segmentTime() {
+		// A restart resets unlinkedAt. But a bot that still had files after segmentTime would have a later segment.
+		isRemoved := knowsBots && t.current.Rev == 0
+		if g := t.last(); isRemoved && g != nil && end.Sub(g.Created) > s.segmentTime() {
 			end = g.Created.Add(s.segmentTime())
 		}
 		covered = time.Since(end)

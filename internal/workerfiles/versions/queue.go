@@ -79,7 +79,7 @@ func (q *queue) note(index uint64, at int64, all []Version) (isReady bool) {
 			beginsRelease := v.Release != l.latest.Release && l.latest.Rev != 0
 			l.add(waiting{Version: v, earlierUntil: at - 1, beginsRelease: beginsRelease})
 		}
-		isReady = isReady || len(l.waiting) > 1 || (len(l.waiting) == 1 && l.waiting[0].isRewrite)
+		isReady = isReady || l.isReady()
 	}
 	for bot, l := range q.lines {
 		if isRemoved := l.index != index && l.latest.Rev != 0; isRemoved {
@@ -93,6 +93,14 @@ func (q *queue) note(index uint64, at int64, all []Version) (isReady bool) {
 		q.highest = max(q.highest, at)
 	}
 	return isReady
+}
+
+// isReady reports whether a version should be written before its second is over.
+func (l *line) isReady() bool {
+	if len(l.waiting) == 1 {
+		return l.waiting[0].isRewrite
+	}
+	return len(l.waiting) > 1
 }
 
 // add appends a version. It takes the place of the last one if both are of the same second, or if too much waits.

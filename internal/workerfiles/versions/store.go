@@ -124,9 +124,10 @@ func (s *Store) write(now int64) {
 		s.record(&b.versions[i])
 		b.versions[i] = waiting{} // frees its memory
 	}
+	knowsBots := b.at != 0 && b.index >= s.queue.written // not while a restart applies the log again
 	for _, t := range s.tracks {
 		s.renew(t, b.at)
-		s.expire(t, b.at != 0 && b.index >= s.queue.written)
+		s.expire(t, knowsBots)
 	}
 	s.makeRoom(0)
 	if len(b.versions) > 0 && s.lastNumber > 0 {

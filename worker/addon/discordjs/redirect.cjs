@@ -117,8 +117,8 @@ function warnIfUnhooked(path, userAgent = '') {
   if ('botnode' in globalThis || !path.endsWith('/gateway/bot')) return false;
   const version = / discord\.js\/(\d[\w.-]*)/.exec(userAgent)?.[1];
   if (!version) return false;
-  say("the add-on can't hook a discord.js that is in a bundle or is a 15 that it hasn't found: " +
-    'bundle with --packages=external');
+  say("the add-on can't hook this discord.js. Version 15 needs Node.js, and has to be installed in the bot's folder. " +
+    'If it is in a bundle of yours, build that with --packages=external');
   if (!isExec) open({ library: `discord.js ${version}`, lacks: 'separate files' });
   return true;
 }
