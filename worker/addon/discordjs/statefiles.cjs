@@ -29,6 +29,9 @@ const outside = new Set();
 /** @type {Map<string, Access>} by absolute path */
 const seen = new Map();
 
+/** @type {Set<string>} the state files so far, which needn't be judged again at each save */
+const stateFiles = new Set();
+
 /** The bot's folder is the working directory at the start of the process. */
 const BOT_FOLDER = `${workingDirectory()}/`;
 
@@ -141,12 +144,14 @@ function read(given, how) {
  */
 function write(given, appends) {
   const file = resolve(given);
-  if (!file || !mayBeState(file)) return;
+  if (!file || stateFiles.has(file) || !mayBeState(file)) return;
   // Any JSON file may have been read: require and import read it by its real path, and look for it without fs.
   const mayBeRead = file.endsWith('.json') || seen.get(path.dirname(file)) === 'listed';
   const isState = seen.has(file) || (mayBeRead && !appends);
   if (isState || (seen.size >= MAX_FILES && !appends)) reportFinding('state_file', file);
-  if (isState) reportIfOutside(withoutLinks(file));
+  if (!isState) return;
+  reportIfOutside(withoutLinks(file));
+  if (stateFiles.size < MAX_FILES) stateFiles.add(file);
 }
 
 /** @param {string} file a state file's path, without symbolic links */

@@ -65,13 +65,14 @@ def finding(kind: str, what: str) -> None:
         closed_kinds.discard(kind)
 
 
-def wrote(file: str) -> None:
-    """Reports a state file outside of the bot's folder, once. If the report fails, the next call tries again."""
+def wrote(file: str) -> bool:
+    """Reports a state file outside of the bot's folder, once. After False, the next call tries again."""
     if (file in _outside) or (len(_outside) >= MAX_OUTSIDE):
-        return
+        return True
     _outside.add(file)
     if not _post(op="wrote", what=file):
         _outside.discard(file)
+    return file in _outside
 
 
 def _post(**message: object) -> bool:

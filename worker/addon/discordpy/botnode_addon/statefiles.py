@@ -24,6 +24,9 @@ MAX_FILES = 10_000
 # By absolute path: whether the program has "read" a file, "checked" whether it exists, or "listed" a folder.
 _seen: dict[str, str] = {}
 
+# The state files of which the node knows all that it needs, and which needn't be judged again at each save.
+_state_files: set[str] = set()
+
 _DIGITS_TO_ZERO = str.maketrans("123456789", "0" * 9)
 
 
@@ -141,24 +144,24 @@ def _read(path: Any, how: str) -> None:
 def _write(path: Any, appends: bool = False) -> None:
     """Reports a file that the program changes as a state file, if the program has read it before or may have."""
     file = _resolve(path)
-    if not file:
+    if (not file) or (file in _state_files):
         return
     is_in_listed_folder = _seen.get(os.path.dirname(file)) == "listed"
     is_read_and_written = (file in _seen) or (is_in_listed_folder and not appends)
     may_be_forgotten = (len(_seen) >= MAX_FILES) and not appends
     if (is_read_and_written or may_be_forgotten) and may_be_state(file):
         reports.finding(reports.STATE_FILE, file)
-        if is_read_and_written:
-            report_if_outside(file)
+        is_reported = is_read_and_written and report_if_outside(file) and (reports.STATE_FILE in reports.closed_kinds)
+        if is_reported and (len(_state_files) < MAX_FILES):
+            _state_files.add(file)
 
 
-def report_if_outside(file: str) -> None:
-    """Reports a state file, if it is outside of the bot's folder."""
+def report_if_outside(file: str) -> bool:
+    """Reports a state file, if it is outside of the bot's folder. Returns False if the report has failed."""
     # A start command may run pip first, which installs the same files on any node.
     is_installer = ("pip" in sys.modules) and not any(library in sys.modules for library in LIBRARIES)
     file = os.path.realpath(file)
-    if not is_installer and not file.startswith(_NOT_OUTSIDE):
-        reports.wrote(file)
+    return is_installer or file.startswith(_NOT_OUTSIDE) or reports.wrote(file)
 
 
 def _open(path: Any, mode: object, flags: int) -> None:
