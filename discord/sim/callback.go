@@ -73,13 +73,13 @@ func callback(c *call) reply {
 	x := a.byID[c.id(0)]
 	switch {
 	case x == nil, x.token != c.p[1]:
-		c.srv.ledger.ack(0, 10062)
+		c.srv.ledger.ack(0, b.Type, 10062)
 		return unknown(10062, "interaction")
 	case !x.acked && c.srv.expired(x):
-		c.srv.ledger.ack(x.id, 10062)
+		c.srv.ledger.ack(x.id, b.Type, 10062)
 		return unknown(10062, "interaction")
 	case x.acked:
-		c.srv.ledger.ack(x.id, 40060)
+		c.srv.ledger.ack(x.id, b.Type, 40060)
 		if c.srv.opts.AnsweredIsUnknown {
 			return unknown(10062, "interaction")
 		}
@@ -100,7 +100,7 @@ func callback(c *call) reply {
 	if b.Type == CallbackChoices || b.Type == CallbackModal {
 		x.callback.Data = b.Data
 	}
-	c.srv.ledger.ack(x.id, 0)
+	c.srv.ledger.ack(x.id, b.Type, 0)
 	if !c.flag("with_response") {
 		return noContent()
 	}

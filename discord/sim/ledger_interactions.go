@@ -18,6 +18,8 @@ type InteractionRecord struct {
 	Answered time.Time `json:"answered,omitzero"`
 	// Acked says that Discord accepted an answer.
 	Acked bool `json:"acked"`
+	// Replies counts the first answers that were no deferrals, the refused ones too.
+	Replies int `json:"replies"`
 }
 
 // took is the time to the first answer.
@@ -92,9 +94,9 @@ func (l *Ledger) interact(r InteractionRecord) int {
 	return len(l.posted)
 }
 
-// ack records an answer to an interaction, with Discord's error code or 0. id is 0 for an unknown
-// interaction.
-func (l *Ledger) ack(id ID, code int) {
+// ack records an answer to an interaction, with its callback type, and Discord's error code or 0. id is 0 for an
+// unknown interaction.
+func (l *Ledger) ack(id ID, callback, code int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if i, known := l.acts.index[id]; known {
@@ -103,6 +105,9 @@ func (l *Ledger) ack(id ID, code int) {
 			r.Answered = time.Now()
 		}
 		r.Acked = r.Acked || code == 0
+		if callback != CallbackDeferred && callback != CallbackDeferredUpdate {
+			r.Replies++
+		}
 	}
 	switch code {
 	case 40060:

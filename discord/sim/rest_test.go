@@ -305,6 +305,8 @@ func TestInteractions(t *testing.T) {
 		a := call(t, srv, "POST", path, say)
 		want(t, "second", a.status, 400)
 		want(t, "code", code(a), 40060)
+		want(t, "a late deferral", code(call(t, srv, "POST", path, m{"type": 5})), 40060)
+		want(t, "replies", srv.Ledger().Interactions()[0].Replies, 2)
 		p, err := i.Answer(within(t))
 		want(t, "answer", p.Content, "pong")
 		want(t, "error", err, nil)
@@ -324,7 +326,7 @@ func TestInteractions(t *testing.T) {
 		s := srv.Ledger().Summary().Interactions
 		want(t, "sent", s.Sent, 3)
 		want(t, "acked", s.Acked, 2)
-		want(t, "again", s.Again, 1)
+		want(t, "again", s.Again, 2)
 		want(t, "late", s.Late, 1)
 	})
 }

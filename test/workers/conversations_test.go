@@ -139,8 +139,10 @@ func (v *venue) equals(plain *venue) error {
 		got, want := c.transcript(), plain.chats[i].transcript()
 		err = errors.Join(err, wait.That(got == want, "%s: %s\nwant: %s", c.name, got, want))
 	}
-	// Discord shows only the first answer, so a second process that answers too may leave no other trace.
-	twice := slices.ContainsFunc(v.Sim.Ledger().Requests(), func(r sim.Request) bool { return r.Code == 40060 })
+	// Discord shows only the first answer, so a second process that answers too may leave no other trace. The bots
+	// never defer, but the nodes do on a slow machine, and may repeat that.
+	hasTwoReplies := func(r sim.InteractionRecord) bool { return r.Replies > 1 }
+	twice := slices.ContainsFunc(v.Sim.Ledger().Interactions(), hasTwoReplies)
 	return errors.Join(err, wait.That(!twice, "an interaction was answered twice"))
 }
 

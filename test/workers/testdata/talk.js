@@ -94,11 +94,11 @@ const commands = {
   },
 
   async remind(i) {
+    await i.reply('noted'); // first, since the reminder may be due already
     setTimeout(() => {
       record('store', 'reminded');
       i.channel.send('reminder');
     }, Number(i.options.getString('text')) - Date.now());
-    await i.reply('noted');
   },
 
   async play(i) {

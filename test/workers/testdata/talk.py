@@ -200,8 +200,8 @@ async def remind(i: Interaction, text: str) -> None:
         record("store", "reminded")
         await i.channel.send("reminder")
 
+    await i.response.send_message("noted")  # first, since the reminder may be due already
     background.append(asyncio.create_task(later()))
-    await i.response.send_message("noted")
 
 
 @tree.command()
