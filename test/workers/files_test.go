@@ -32,9 +32,8 @@ func nodePathWithSQLite() string { return "NODE_PATH=" + os.Getenv("NODE_PATH") 
 // copyThenRun keeps the files as each process finds them, in a folder with its id.
 const copyThenRun = `mkdir -p data && cp -R data "$SITE/$$" && mv "$SITE/$$" "$SITE/found-$$" && exec "$@"`
 
-// One bot and its nodes take more than one of two cores. So in the long form the two bots take turns.
+// One bot and its nodes take more than one of two cores. Beside another test, it would never catch up with its load.
 func TestFilesFollowTheBot(t *testing.T) {
-	t.Parallel()
 	t.Run(discordJS.name, func(t *testing.T) {
 		stores := []string{"in-place.json", "in-place-async.json", "renamed.json"}
 		if !hasBetterSQLite() {
@@ -42,20 +41,12 @@ func TestFilesFollowTheBot(t *testing.T) {
 		} else {
 			stores = append(stores, "delete.db", "wal.db")
 		}
-		parallelUnlessLong(t)
 		underEachPolicy(t, func(t *testing.T, flags []string) { filesFollow(t, discordJS, stores, flags) })
 	})
 	t.Run(discordPy.name, func(t *testing.T) {
-		parallelUnlessLong(t)
 		stores := []string{"in-place.json", "renamed.json", "delete.db", "wal.db"}
 		underEachPolicy(t, func(t *testing.T, flags []string) { filesFollow(t, discordPy, stores, flags) })
 	})
-}
-
-func parallelUnlessLong(t *testing.T) {
-	if testing.Short() {
-		t.Parallel()
-	}
 }
 
 func filesFollow(t *testing.T, lib library, stores, flags []string) {
