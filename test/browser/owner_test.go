@@ -204,6 +204,21 @@ func TestOwnerOfAWorkerAsksForMakeLeader(t *testing.T) {
 	s.b.says(`[data-node=mike] button`, "Make leader")
 }
 
+func TestOwnerRestartsAWorkerWithoutReleases(t *testing.T) {
+	t.Parallel()
+	s := shop{cluster: newCluster(t, testcluster.FewGuilds(1)), b: open(t)}
+	n := s.New("joe", "--bootstrap", "--", testproc.DiscordPy(t), "shop.py")
+	n.Home = t.TempDir()
+	s.Must(os.WriteFile(filepath.Join(n.Home, "shop.py"), []byte(s.contents("testdata/shop.py")), 0o644))
+	s.Launch(n)
+	s.WaitServing("joe")
+	s.OK("joe", "wait", "--for", "worker")
+	s.b.visit(s.url("joe"))
+	s.confirm(`[data-action=restart]`)
+	s.b.says(`#said`, "The bot has restarted")
+	s.b.says(`.timeline`, "The bot was restarted, and runs on joe")
+}
+
 func (s shop) seesCommandsAndErrors() {
 	b := s.b
 	b.click(`nav a[href="#errors"]`)
