@@ -23,8 +23,8 @@ var canaryFlag = flag.Duration("canary", 0, "--worker-canary of the tests that d
 // shortCanary is enough if the canary gets a dozen commands a second, or if its release crashes.
 const shortCanary = 3 * time.Second
 
-// canaryTime is the --worker-canary of TestCanary. In its long form a bad release fails only about once a second, and
-// three users have to meet that failure.
+// canaryTime is how long TestCanary has a good release watched. In its long form the trouble that must not be blamed on
+// the release comes only about once a second, and three users have to meet it.
 func canaryTime() time.Duration {
 	if testing.Short() {
 		return cmp.Or(*canaryFlag, shortCanary)
@@ -77,6 +77,9 @@ var canaryCases = []canaryCase{
 func (b *spreadBot) failsInCanary(version, listedAs string) {
 	b.T.Helper()
 	before := len(b.calls.read())
+	// The verdict ends this deploy, so the default time costs nothing. A busy canary needs seconds to report errors.
+	b.OK(b.living(), "config", "set", fmt.Sprint("worker_canary=", cmp.Or(*canaryFlag, time.Minute)))
+	defer b.OK(b.living(), "config", "set", "worker_canary=default")
 	b.setVersion(version)
 	said := b.run(exitCrashed, "deploy", "--now")
 	lastShard := fmt.Sprint(b.total - 1)
