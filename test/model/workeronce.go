@@ -1,6 +1,10 @@
 package model
 
-import "github.com/botnode/botnode/fsm"
+import (
+	"cmp"
+
+	"github.com/botnode/botnode/fsm"
+)
 
 // This file checks the invariants W18 and W19 of docs/design/model.md, which hold with Knobs.RunsOnce.
 
@@ -24,7 +28,8 @@ func (w *workerJudge) judgeUnhandled(pos uint64, before *fsm.Consumer) {
 	owner, _ := before.Copy(before.Owner(pos))
 	_, isStillThere := w.consumer.Copy(owner.ID)
 	isLost := owner.Serves() && !isStillThere && pos <= owner.Allowance.UpTo
-	wasCutShort := w.runner[key] != nil && w.runner[key].halted
+	runner := cmp.Or(w.runner[key], w.begunBy[key]) // a logout clears w.runner, even for an event that has begun
+	wasCutShort := runner != nil && runner.halted
 	switch {
 	case !isLost && !wasCutShort:
 		w.s.fail("W19", "event %d is finished, but no program has handled it, or has ended with it", pos)
