@@ -184,9 +184,10 @@ func (p *program) beginAnswer(x *interaction) (in *protocol.Interaction, a proto
 	case askForm:
 		kind = deferral.Modal
 	}
+	wall := h.moment().Wall
 	h.view(func(s *fsm.State, _ *fsm.Bot) {
 		in = h.rules.Interaction(s, botName, x.token())
-		a = h.rules.BeginAnswer(s, in, kind)
+		a = h.rules.BeginAnswer(s, in, kind, wall)
 	})
 	if x.asks != askPrivate {
 		p.copy.WroteAnswer(in, kind, "f")

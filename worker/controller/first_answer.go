@@ -68,7 +68,7 @@ func (x *request) beginFirstAnswer() (nextStep, error) {
 
 	a := &firstAnswer{content: content, interaction: in}
 	h.viewLocked(func(s *fsm.State) {
-		a.begun = h.protocol.BeginAnswer(s, in, content.Type)
+		a.begun = h.protocol.BeginAnswer(s, in, content.Type, h.o.Backend.Wall().UnixMilli())
 		if x.copy != nil && content.Interactive {
 			x.copy.worker.WroteAnswer(in, content.Type, content.CustomID)
 		}

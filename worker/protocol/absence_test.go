@@ -231,8 +231,7 @@ func TestCommandThatHasNeverAnsweredWaitsForNothing(t *testing.T) {
 	if r.ran() != "unknown" {
 		t.Fatalf("while the program loads, %q ran", r.ran())
 	}
-	const message = 4
-	r.m.View(func(_ uint64, s *fsm.State) { r.BeginAnswer(s, r.Interaction(s, "default", "unknown"), message) })
+	r.beginAnswer("unknown")
 	p.pass(time.Second)
 	r.commitAll(slashCommand("known", 6))
 	p.pass(time.Second)

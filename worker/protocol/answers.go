@@ -124,9 +124,9 @@ type Answer struct {
 	kind   int
 }
 
-// BeginAnswer records that a first answer is on its way. kind is the answer's type. The caller calls EndAnswer when
-// it knows the outcome.
-func (h *Host) BeginAnswer(state *fsm.State, in *Interaction, kind int) Answer {
+// BeginAnswer records that a first answer is on its way. kind is the answer's type, and wall the time in Unix
+// milliseconds. The caller calls EndAnswer when it knows the outcome.
+func (h *Host) BeginAnswer(state *fsm.State, in *Interaction, kind int, wall int64) Answer {
 	reached := in.answer.mayHaveReachedDiscord()
 	a := Answer{
 		Only: in.run.answers == 0, Repeated: in.run.again || reached, Reached: reached, runner: in.run.copy, kind: kind,
@@ -134,14 +134,22 @@ func (h *Host) BeginAnswer(state *fsm.State, in *Interaction, kind int) Answer {
 	in.run.answers++
 	in.answer.raise(answerSent)
 	in.answer.sentType = kind
+	// An answer that Discord is going to refuse as too late must not let the next copy run the interaction again.
+	if in.deferred || millis(wall-in.readAt) < answerWindow {
+		h.markAnswered(in)
+	}
+	h.recordHistory(state, in, kind)
+	return a
+}
+
+// markAnswered has the copies report that an interaction may have had its first answer.
+func (h *Host) markAnswered(in *Interaction) {
 	for _, c := range h.workers {
-		if e := c.events.at(in.Pos); e != nil && c.Ref.Bot == in.Bot {
+		if e := c.events.at(in.Pos); e != nil && c.Ref.Bot == in.Bot && !e.answered {
 			e.answered = true
 			c.reports.progressChanged = true
 		}
 	}
-	h.recordHistory(state, in, kind)
-	return a
 }
 
 // recordHistory has the state remember how a command answers. No node defers one that has opened a form, and a slash
@@ -166,6 +174,7 @@ func (h *Host) EndAnswer(in *Interaction, a Answer, taken bool) {
 	if taken {
 		in.answer.raise(answerAccepted)
 		in.answer.acceptedType = a.kind
+		h.markAnswered(in)
 	}
 	if !taken && in.run.copy == a.runner {
 		in.run.answers--

@@ -87,6 +87,33 @@ func TestCommandThatHasExpiredInAnOutageIsSkipped(t *testing.T) {
 	}
 }
 
+// beginAnswer has the program begin to answer an interaction with a message.
+func (r *rig) beginAnswer(token string) {
+	const message = 4
+	r.m.View(func(_ uint64, s *fsm.State) { r.BeginAnswer(s, r.Interaction(s, "default", token), message, r.wall()) })
+}
+
+// The program crashes while its answer is on the way to Discord.
+func TestCommandRunsAgainOnlyIfItsAnswerMayHaveComeInTime(t *testing.T) {
+	for age, runs := range map[time.Duration]int{2 * time.Second: 2, 4 * time.Second: 1} {
+		r := newRigWith(link.Settings{Reruns: link.RerunsCrash})
+		r.connectShard()
+		p := r.login(link.Message{}, time.Minute)
+		p.pass(time.Second)
+		r.commitWith(discord.EventInteractionCreate, r.now,
+			`"application_id":"7","type":2,"token":"t","data":{"name":"x"},`)
+		p.pass(age)
+		r.beginAnswer("t")
+		p.pass(2 * time.Second)
+		r.exit(p.copy)
+		r.run(time.Second)
+		r.login(link.Message{}, 0).pass(5 * time.Second)
+		if len(r.began) != runs {
+			t.Errorf("with an answer after %v, it has begun %d times, want %d", age, len(r.began), runs)
+		}
+	}
+}
+
 func TestSlowAnswerIsDeferredWithoutAnAddon(t *testing.T) {
 	for _, fields := range []string{`"type":2,"data":{"name":"x"},`, `"type":5,"data":{"custom_id":"x"},`} {
 		r := newRigWith(link.Settings{Defer: true})
