@@ -135,11 +135,20 @@ func (h *Host) BeginAnswer(state *fsm.State, in *Interaction, kind int, wall int
 	in.answer.raise(answerSent)
 	in.answer.sentType = kind
 	// An answer that Discord is going to refuse as too late must not let the next copy run the interaction again.
-	if in.deferred || millis(wall-in.readAt) < answerWindow {
+	if millis(wall-in.readAt) < answerWindow || mayBeDeferred(state, in) {
 		h.markAnswered(in)
 	}
 	h.recordHistory(state, in, kind)
 	return a
+}
+
+func mayBeDeferred(state *fsm.State, in *Interaction) bool {
+	b := state.Bot(in.Bot)
+	if b == nil {
+		return false
+	}
+	record := b.Deferral(in.recordName)
+	return record.MayBeDeferred()
 }
 
 // markAnswered has the copies report that an interaction may have had its first answer.

@@ -95,21 +95,34 @@ func (r *rig) beginAnswer(token string) {
 
 // The program crashes while its answer is on the way to Discord.
 func TestCommandRunsAgainOnlyIfItsAnswerMayHaveComeInTime(t *testing.T) {
-	for age, runs := range map[time.Duration]int{2 * time.Second: 2, 4 * time.Second: 1} {
+	for name, tc := range map[string]struct {
+		age      time.Duration // at the answer
+		deferral deferral.Outcome
+		runs     int
+	}{
+		"in time":                   {2 * time.Second, deferral.Unsent, 2},
+		"too late":                  {4 * time.Second, deferral.Unsent, 1},
+		"after a deferral":          {4 * time.Second, deferral.Accepted, 2},
+		"after too late a deferral": {4 * time.Second, deferral.Expired, 1},
+	} {
 		r := newRigWith(link.Settings{Reruns: link.RerunsCrash})
 		r.connectShard()
 		p := r.login(link.Message{}, time.Minute)
 		p.pass(time.Second)
 		r.commitWith(discord.EventInteractionCreate, r.now,
 			`"application_id":"7","type":2,"token":"t","data":{"name":"x"},`)
-		p.pass(age)
+		p.pass(tc.age)
+		if tc.deferral != deferral.Unsent {
+			record := deferral.Record{Type: deferral.Deferred, Outcome: tc.deferral}
+			r.apply(&fsm.PutDeferral{Bot: "default", Name: fsm.DeferralName("t"), Now: r.wall(), Record: record})
+		}
 		r.beginAnswer("t")
 		p.pass(2 * time.Second)
 		r.exit(p.copy)
 		r.run(time.Second)
 		r.login(link.Message{}, 0).pass(5 * time.Second)
-		if len(r.began) != runs {
-			t.Errorf("with an answer after %v, it has begun %d times, want %d", age, len(r.began), runs)
+		if len(r.began) != tc.runs {
+			t.Errorf("%s: it has begun %d times, want %d", name, len(r.began), tc.runs)
 		}
 	}
 }
