@@ -129,7 +129,7 @@ func TestAMachineOfAnOlderReleaseTakesASecondBot(t *testing.T) {
 	const often = "--node-env BOTNODE_BACKUP_EVERY=5s " // so that there are backups to keep from the other bot
 	oldSite.run(0, released+strings.TrimPrefix(oldSite.firstSetup(often+"root@a"+python), "botnode"))
 	oldSite.counts()
-	old := hosted{oldSite.startStream(), firstPlace}
+	old := hosted{oldSite.startStreamAsConfigured(), firstPlace} // that release always replays, and has no setting
 
 	a := old.Servers[0]
 	const installed = `find /etc/botnode /etc/systemd/system/botnode.service* /usr/local/bin/botnode /opt/bot \
@@ -153,7 +153,7 @@ func TestAMachineOfAnOlderReleaseTakesASecondBot(t *testing.T) {
 	added.cannotRead(old)
 	added.isUndisturbedBy("a deploy by the older release", func() { old.run(0, released+" deploy --now") })
 	now, _ := old.versions()
-	added.isUndisturbedBy("an upgrade", func() { old.upgrade(now) })
+	added.isUndisturbedBy("an upgrade", func() { old.upgrade(now, "--node-env BOTNODE_WORKER_REPLAY=all") })
 	old.end()
 	added.end()
 }
@@ -223,14 +223,14 @@ func (b hosted) crash() {
 }
 
 // upgrade brings the bot's nodes to the laptop's version, which none of them has yet.
-func (b hosted) upgrade(version string) {
+func (b hosted) upgrade(version string, flags ...string) {
 	b.t.Helper()
 	for _, m := range b.Servers {
 		if strings.Contains(b.on(m, "/proc/$(systemctl show -P MainPID "+b.name+")/exe version"), version) {
 			b.t.Errorf("%s on %s has the version %s before its upgrade", b.name, m.Name, version)
 		}
 	}
-	b.run(0, "botnode setup --yes --upgrade")
+	b.run(0, "botnode setup --yes --upgrade "+strings.Join(flags, " "))
 	for _, m := range b.Servers {
 		b.hasVersion(m, version)
 	}

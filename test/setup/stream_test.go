@@ -27,6 +27,10 @@ type stream struct {
 // They are messages, so the bot needs the full replay to answer those of a restart.
 func (s *site) startStream() *stream {
 	s.run(0, "botnode config set worker_replay=all")
+	return s.startStreamAsConfigured()
+}
+
+func (s *site) startStreamAsConfigured() *stream {
 	ctx, cancel := context.WithCancel(s.t.Context())
 	var wg sync.WaitGroup
 	st := &stream{site: s, stop: func() {
