@@ -89,8 +89,9 @@ func TestCommandThatHasExpiredInAnOutageIsSkipped(t *testing.T) {
 
 // beginAnswer has the program begin to answer an interaction with a message.
 func (r *rig) beginAnswer(token string) {
-	const message = 4
-	r.m.View(func(_ uint64, s *fsm.State) { r.BeginAnswer(s, r.Interaction(s, "default", token), message, r.wall()) })
+	r.m.View(func(_ uint64, s *fsm.State) {
+		r.BeginAnswer(s, r.Interaction(s, "default", token), deferral.Message, r.wall())
+	})
 }
 
 // The program crashes while its answer is on the way to Discord.
